@@ -8,7 +8,7 @@ use std::ops::{Range, RangeInclusive};
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::{Delta, VisibleText};
 
-use super::table_diff::Fate::{Deleted, Inserted, Kept};
+use super::table_diff::DiffStatus::{Deleted, Inserted, Kept};
 use super::table_diff::{DiffChar, DiffRow, Segment, diff, rows};
 use super::{Cause, Change, Line, TableRepairState};
 use crate::tables::{NEW_CELL, cells, is_delimiter_row, is_row};
@@ -36,7 +36,8 @@ pub(super) fn plan(
         let number = before.line_and_column(change.old_start).0;
         // Stranded text can precede the first pipe.
         let row = |number| {
-            Some(Line::from_document(before, number)).filter(|line| is_row(&line.text) || line.text.ends_with('|'))
+            Some(Line::from_document(before, number))
+                .filter(|line| is_row(&line.text) || line.text.ends_with('|'))
         };
         let Some(line) = row(number).filter(|line| line.start >= done) else { continue };
         memory.is_shared |= !matches!(cause, Cause::Undo { .. });
@@ -265,7 +266,8 @@ impl<'a> TableRepair<'a> {
     /// it would be hidden or break the table.
     fn clear_tail(&mut self, row: &DiffRow<'_>) {
         let Range { start, end } = row.tail.range();
-        let is_stranded = self.cause != Cause::Remote && self.matches_header(row) && self.has_stranded_tail(row);
+        let is_stranded =
+            self.cause != Cause::Remote && self.matches_header(row) && self.has_stranded_tail(row);
         match self.cause {
             Cause::Undo { .. } if is_stranded => self.delete(start + 1..end),
             Cause::Reconnect if is_stranded => self.insert(start + 1, RESCUE_ROW.into()),
@@ -389,7 +391,9 @@ impl<'a> TableRepair<'a> {
 fn deletes_whole_parts(rows: &[DiffRow<'_>]) -> bool {
     let fates = rows[0].statuses();
     let is_clean = |[left, right]: &[Segment<'_>; 2]| {
-        left.status() != Kept || right.status() != Deleted || left.0.last().is_some_and(|it| it.fate != Deleted)
+        left.status() != Kept
+            || right.status() != Deleted
+            || left.0.last().is_some_and(|it| it.fate != Deleted)
     };
     let is_in_step = |row: &&DiffRow<'_>| row.whole.status() == Kept && row.statuses() == fates;
     rows.iter().filter(is_in_step).all(|row| {
@@ -404,12 +408,14 @@ fn deletes_whole_parts(rows: &[DiffRow<'_>]) -> bool {
 }
 
 fn is_damaged(table: &str) -> bool {
-    let mut widths = table
-        .trim_start()
-        .lines()
-        .take_while(|line| !line.is_empty())
-        .map(|line| cells(line, 0..line.len()).len());
-    widths.next().is_some_and(|header| widths.any(|width| width != header))
+    let mut lines = table.trim_start().lines().take_while(|line| !line.is_empty());
+    let width = |line: &str| cells(line, 0..line.len()).len();
+    // A cell that is stranded after the closing pipe can make up for a missing one.
+    let has_stranded_cell = |line: &str| line.strip_suffix(NEW_CELL).is_some_and(|row| row.ends_with('|'));
+    lines
+        .next()
+        .map(width)
+        .is_some_and(|header| lines.any(|line| width(line) != header || has_stranded_cell(line)))
 }
 
 fn is_blank(text: &str) -> bool {

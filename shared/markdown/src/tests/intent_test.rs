@@ -452,6 +452,8 @@ fn colliding_repairs_are_repaired() {
         [at(5, "", " w00"), at(5, "deleteColumn", ""), at(33, "rowBelow", " w21")],
         [at(71, "columnLeft", " w00"), at(77, "moveRowUp", ""), at(71, "deleteRow", "")],
         [at(71, "moveRowUp", ""), at(57, "deleteRow", ""), at(57, "columnLeft", " w21")],
+        [at(65, "moveRowDown", ""), at(77, "deleteRow", ""), at(11, "columnRight", " w21")],
+        [at(51, "columnLeft", " w00"), at(77, "rowAbove", " w20"), at(86, "deleteRow", "")],
         [at(97, "moveRowUp", ""), at(91, "columnRight", " w20"), at(77, "moveRowUp", "")],
     ];
     check_all(&rounds.map(|[online, offline @ ..]| Round {

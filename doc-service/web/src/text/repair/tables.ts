@@ -55,7 +55,9 @@ export function planTables(
     done = block.at(-1)!.to
     const rows = done - block[0]!.from <= TABLE_CHARS_MAX ? diffRows(before, doc, changes, block[0]!.from, done) : []
     const lines = blockAt(doc, rows[0]?.pipe(0) ?? 0, line => line.includes('|'))
-    const isDamaged = new Set(lines.map(({ text }) => cellsOf(text).length)).size > 1
+    // A cell that is stranded after the closing pipe can make up for a missing one.
+    const hasStrandedCell = lines.some(({ text }) => text.endsWith(`|${NEW_CELL}`))
+    const isDamaged = hasStrandedCell || new Set(lines.map(({ text }) => cellsOf(text).length)).size > 1
     if (isRegular(rows) && deletesWholeParts(rows))
       splices.push(new TableRepair(history, cause, rows, rows[0]!, memory, isDamaged).plan())
   })
