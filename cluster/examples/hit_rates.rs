@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, BlockingConnection};
+use rustidocs_runtime::testing::{BlockingConnection, TestDir, TestNode};
 use shared::resp::write;
 
 /// Number of keys read, and how many fit in the cache.
@@ -46,7 +46,8 @@ fn main() {
 
 fn measure(program: ServerBinary, policy: &str, scans: bool) {
     let folder = TestDir::new("hit-rates");
-    let node = TestNode::start_in(program, folder.path(), &["--appendonly", "no", "--maxmemory-policy", policy]);
+    let node =
+        TestNode::start_in(program, folder.path(), &["--appendonly", "no", "--maxmemory-policy", policy]);
     let mut wire = node.wire();
     calibrate_maxmemory(&mut wire);
     let mut sum = 0.0;

@@ -12,7 +12,7 @@ mod failover;
 
 use std::collections::BTreeMap;
 
-use failover::{LONG_STALL, JobQueue, SHORT_STALL};
+use failover::{JobQueue, LONG_STALL, SHORT_STALL};
 use rustidocs_runtime::testing::node::ServerBinary;
 
 fn main() {

@@ -1,7 +1,7 @@
 //! Body of the `acl` fuzz target. Also run by a node test.
 
 use cluster::acl::acl_file::{lines, words};
-use cluster::acl::user::{RuleContext, AclUser};
+use cluster::acl::user::{AclUser, RuleContext};
 use cluster::server::access::requirements::CATALOG;
 
 /// Applies each input line to a user as one rule. The user must then round-trip through its ACL file line,

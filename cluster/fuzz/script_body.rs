@@ -2,7 +2,7 @@
 
 use shared::resp::Protocol;
 
-use crate::{ScriptCall, ScriptCommand, ScriptHost, Interpreter};
+use crate::{Interpreter, ScriptCall, ScriptCommand, ScriptHost};
 
 /// Scripts that pass their arguments to every function that parses bytes.
 const SCRIPTS: [&str; 9] = [

@@ -222,11 +222,7 @@ fn raise_file_limit(needed: u64) {
     limit.current = Some(limit.maximum.map_or(needed, |maximum| maximum.min(needed)));
     match setrlimit(Resource::Nofile, limit) {
         Ok(()) if limit.current < Some(needed) => {
-            tracing::warn!(
-                needed,
-                allowed = limit.current,
-                "the open file limit is too low for maxclients"
-            );
+            tracing::warn!(needed, allowed = limit.current, "the open file limit is too low for maxclients");
         }
         Ok(()) => {}
         Err(error) => tracing::warn!(%error, needed, "cannot raise the open file limit"),
@@ -239,7 +235,8 @@ mod tests {
 
     #[test]
     fn help_and_version_flags_are_not_confused_with_values() {
-        let asked = |line: &str| help_or_version(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
+        let asked =
+            |line: &str| help_or_version(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
         for (line, begin) in [
             ("--help", "rustidocs-node: a node"),
             ("-h", "rustidocs-node: a node"),

@@ -61,7 +61,8 @@ impl TlsContexts {
                 let shown = files.client_identity.as_ref().unwrap_or(identity);
                 // As in redis-server, any peer with a certificate from the CA is trusted as a node,
                 // regardless of address.
-                ends.node_client = Some(ClientTls::new(authorities, Some(shown), HostnameVerification::Ignored)?);
+                ends.node_client =
+                    Some(ClientTls::new(authorities, Some(shown), HostnameVerification::Ignored)?);
             }
         }
         Ok(TlsContexts { config: Some(config), files, ..ends })

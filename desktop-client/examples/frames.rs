@@ -17,7 +17,7 @@ use adw::prelude::*;
 use bytes::Bytes;
 use desktop_client::page::PageInput;
 use desktop_client::session::replica::{SheetReplica, TextReplica};
-use desktop_client::session::{DocumentHandle, Collaborator, SessionHandle, SessionSettings};
+use desktop_client::session::{Collaborator, DocumentHandle, SessionHandle, SessionSettings};
 use desktop_client::sheet::page::{SheetInit, SheetPage};
 use desktop_client::text::{TextInit, TextPage};
 use gtk::glib;

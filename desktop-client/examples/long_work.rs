@@ -54,7 +54,8 @@ async fn measure(app: &adw::Application, rows: usize) {
         state: std::env::temp_dir().join(format!("rustidocs-long-work-{}", std::process::id())),
     };
     let mut session = SessionHandle::start(settings, || {}).expect("a session");
-    let handle = session.open("measured".parse().expect("an id"), DocumentKind::Sheet, false).expect("a document");
+    let handle =
+        session.open("measured".parse().expect("an id"), DocumentKind::Sheet, false).expect("a document");
     let gaps = StallMonitor::watch();
     let undo: Rc<Cell<(bool, bool)>> = Rc::default();
     let told = undo.clone();

@@ -55,7 +55,8 @@ fn kill(number: u64) -> f64 {
         .find(|document| cluster.owner_of(&document.log_key()) == 0)
         .unwrap();
     let service = Service::start_on(&cluster.url(), cluster.dir().path(), &[]);
-    let mut socket = Socket::open(&service.address(), &document.to_string(), LISTEN).unwrap_or_else(panic_disconnected);
+    let mut socket =
+        Socket::open(&service.address(), &document.to_string(), LISTEN).unwrap_or_else(panic_disconnected);
     let mut text = TextDocument::new(CLIENT).unwrap();
     let (mut unsaved, mut length, began) = (VecDeque::<(u32, Instant)>::new(), 0, Instant::now());
     // Vary the kill time, because failure detectors run at fixed intervals.

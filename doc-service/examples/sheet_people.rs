@@ -37,7 +37,8 @@ async fn main() {
     assert!(made.starts_with("HTTP/1.1 201"), "{made}");
     let times = Arc::new(Timings::default());
     let begin = Instant::now() + Duration::from_secs(2);
-    let people = (0..PEOPLE).map(|person| tokio::spawn(run_user(service.address(), person, times.clone(), begin)));
+    let people =
+        (0..PEOPLE).map(|person| tokio::spawn(run_user(service.address(), person, times.clone(), begin)));
     futures_util::future::join_all(people).await.into_iter().for_each(|person| person.unwrap());
     let at = |times: &Mutex<Vec<Duration>>, percent: usize| {
         let mut times = times.lock();

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use doc_service::auth::command;
 use doc_service::cli::{admin, backup};
-use doc_service::config::{ServerFlags, ServerSettings, CliTask};
+use doc_service::config::{CliTask, ServerFlags, ServerSettings};
 use doc_service::runtime::log;
 use doc_service::start;
 

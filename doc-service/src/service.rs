@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use rustidocs_document::users::member::AuditAction;
-use rustidocs_document::{DocumentOptions, DocumentKind};
+use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Instant, now_ms};
 use rustidocs_runtime::{rng, task};
@@ -15,7 +15,7 @@ use tokio::sync::Semaphore;
 use crate::auth::members::Team;
 use crate::auth::quota::Quotas;
 use crate::auth::sign_in::OidcSettings;
-use crate::auth::{Auth, Claims, Keys, PoolPermit, PermitPool};
+use crate::auth::{Auth, Claims, Keys, PermitPool, PoolPermit};
 use crate::config::ServerSettings;
 use crate::room::Context;
 use crate::room::registry::RoomRegistry;
@@ -28,7 +28,7 @@ use crate::runtime::log::UnauthenticatedLog;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::notifications::Notifications;
 use crate::runtime::ticker::TickOrigin;
-use crate::store::catalog::{Catalog, CatalogError, MetaLookup, Meta};
+use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::comments::Comments;
 use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
 use crate::store::history::HistoryStore;
@@ -86,7 +86,12 @@ pub struct Service {
 
 impl Service {
     /// Creates the service state, with no open documents. `keys` verify client tokens.
-    pub fn new(client: Client, settings: &ServerSettings, keys: Option<Keys>, store: Option<Store>) -> Service {
+    pub fn new(
+        client: Client,
+        settings: &ServerSettings,
+        keys: Option<Keys>,
+        store: Option<Store>,
+    ) -> Service {
         let history = store.map(|store| Arc::new(HistoryStore::new(client.clone(), store)));
         let metrics = Arc::new(Metrics::default());
         let memory = Arc::new(MemoryBudget::new(settings.memory));

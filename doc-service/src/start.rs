@@ -119,7 +119,9 @@ pub async fn run_until(
     let service = Arc::new(Service::new(client, &settings, keys, store));
     let requests = control::subscribe(&service.client).await?;
     // Other problems are transient.
-    if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) = service.health.check_settings().await {
+    if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) =
+        service.health.check_settings().await
+    {
         return Err(error.into());
     }
     service.catalog.webhooks.load().await;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rustidocs_runtime::fs::{self, File};
 
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 
 /// Makes a file's data durable.
 pub(crate) fn sync_data(file: &File, path: &Path) -> Result<(), Error> {

@@ -106,7 +106,7 @@ pub(crate) trait IoContext<T> {
 }
 
 impl<T> IoContext<T> for io::Result<T> {
-    fn doing(self, doing: &'static str, file: &Path) -> Result<T, Error> {
+    fn io_context(self, doing: &'static str, file: &Path) -> Result<T, Error> {
         self.map_err(|error| Error::Io { doing, file: file.to_path_buf(), source: Arc::new(error) })
     }
 }

@@ -93,7 +93,8 @@ impl LogHistory {
     /// Returns a message if the input is malformed, has a bad CRC or has too many stretches.
     pub fn decode(bytes: &[u8]) -> Result<LogHistory, &'static str> {
         let text = std::str::from_utf8(bytes).map_err(|_| "not valid UTF-8")?;
-        let lines = text.strip_prefix(TITLE).and_then(|rest| rest.strip_prefix('\n')).ok_or("invalid header line")?;
+        let lines =
+            text.strip_prefix(TITLE).and_then(|rest| rest.strip_prefix('\n')).ok_or("invalid header line")?;
         let mut stretches = Vec::new();
         for line in lines.lines().take_while(|line| !line.starts_with("crc ")) {
             stretches.push(parse_stretch(line).ok_or("invalid log segment")?);
@@ -185,7 +186,11 @@ mod tests {
         let promoted = first.with_new_stretch(at(70));
         assert_eq!(first.common_prefix(&at(100), &first, &at(60)), Some(at(60)));
         assert_eq!(promoted.common_prefix(&at(90), &first, &at(60)), Some(at(60)));
-        assert_eq!(promoted.common_prefix(&at(90), &first, &at(100)), Some(at(70)), "the old primary wrote 30 more");
+        assert_eq!(
+            promoted.common_prefix(&at(90), &first, &at(100)),
+            Some(at(70)),
+            "the old primary wrote 30 more"
+        );
         let other = LogHistory::default().with_new_stretch(at(0));
         assert_eq!(promoted.common_prefix(&at(90), &other, &at(60)), None);
     }

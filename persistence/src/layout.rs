@@ -115,8 +115,12 @@ impl RangeFileName {
         match name.split_once('.') {
             None if name == "manifest" => RangeFileName::Manifest,
             Some(("manifest", "new")) => RangeFileName::ManifestNew,
-            Some(("base", number)) => parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Base),
-            Some(("log", number)) => parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Log),
+            Some(("base", number)) => {
+                parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Base)
+            }
+            Some(("log", number)) => {
+                parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Log)
+            }
             _ => RangeFileName::Foreign,
         }
     }

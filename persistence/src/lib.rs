@@ -103,14 +103,14 @@ pub use range::RangeStatus;
 pub use receive::RangeReceiver;
 pub use recovery::repair::{Damage, RepairMode, RepairReport, check, repair, slots_of};
 pub use recovery::{RangeReport, RecoveryReport, Replay, TornTail};
-pub use store::{StoreStatus, Store};
+pub use store::{Store, StoreStatus};
 pub use store_id::StoreId;
-pub use sync::{Syncer, NextSync};
+pub use sync::{NextSync, Syncer};
 pub use unapplied::UnappliedRecords;
 
 /// Parsers for fuzz targets and property tests. They are not part of the stable API.
 #[doc(hidden)]
 pub mod parsing {
     pub use crate::manifest::Manifest;
-    pub use crate::record::{RecordItem, Items};
+    pub use crate::record::{Items, RecordItem};
 }

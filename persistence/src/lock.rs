@@ -4,7 +4,7 @@ use std::io::{Seek, Write};
 
 use rustidocs_runtime::fs::{self, File, OpenOptions, TryLockError};
 
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::layout::StoreLayout;
 
 /// A directory lock, held until dropped or until the process exits for any reason.

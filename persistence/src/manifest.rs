@@ -7,7 +7,7 @@ use rustidocs_runtime::fs::{self, File};
 use shared::limits::RANGES;
 
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::layout::{RangeDir, parse_canonical};
 
 const TITLE: &str = "rustidocs range manifest ";
@@ -86,12 +86,17 @@ impl Manifest {
         let range = field("range ").and_then(parse_canonical).ok_or(ManifestError::Form("invalid range"))?;
         let base = field("base ").ok_or(ManifestError::Form("invalid base"))?;
         let logs = field("logs ").ok_or(ManifestError::Form("invalid logs"))?;
-        let reaches = field("reaches ").and_then(parse_canonical).ok_or(ManifestError::Form("invalid end"))?;
+        let reaches =
+            field("reaches ").and_then(parse_canonical).ok_or(ManifestError::Form("invalid end"))?;
         let manifest = Manifest {
             range: usize::try_from(range).unwrap_or(usize::MAX),
             receiving: base == RECEIVING,
             base: parse_base(base).ok_or(ManifestError::Form("invalid base"))?,
-            start: logs.split(' ').next().and_then(parse_canonical).ok_or(ManifestError::Form("invalid logs"))?,
+            start: logs
+                .split(' ')
+                .next()
+                .and_then(parse_canonical)
+                .ok_or(ManifestError::Form("invalid logs"))?,
             logs: logs.split(' ').skip(1).map(parse_canonical).collect::<Option<_>>().unwrap_or_default(),
             reaches,
         };

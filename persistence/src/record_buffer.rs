@@ -29,7 +29,8 @@ impl RecordBuffer {
     /// Adds an item; `encode` appends its bytes. Nothing is added on error or if `encode` panics.
     #[inline]
     pub(crate) fn push(&mut self, slot: u16, encode: impl FnOnce(&mut Vec<u8>)) -> Result<(), BadItem> {
-        let mut open = RollbackGuard { len: self.bytes.len(), record: self.record, buffer: self, done: false };
+        let mut open =
+            RollbackGuard { len: self.bytes.len(), record: self.record, buffer: self, done: false };
         let buffer = &mut *open.buffer;
         if buffer.bytes.len() - buffer.record >= RECORD_BYTES_TARGET
             || buffer.bytes.is_empty()

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::fs::File;
 
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::HEADER_BYTES;
 use crate::record::{RECORD_HEADER_BYTES, RecordHeader, crc_of, offset_at};
 

@@ -12,7 +12,7 @@ use crate::base::new::RewriteReport;
 use crate::config::{Config, Fsync, RewritePolicy};
 use crate::disk;
 use crate::error::Error;
-use crate::follow::{LogFollower, Followers};
+use crate::follow::{Followers, LogFollower};
 use crate::generation::{AppendOutcome, Generation, GenerationWatermark};
 use crate::history::{LogHistory, Offsets};
 use crate::layout::StoreLayout;
@@ -20,7 +20,7 @@ use crate::log::pending::PendingRecords;
 use crate::log::piece::LogPiece;
 use crate::log::rewrite::{Rewrite, RewriteStep, SlotDump};
 use crate::log::writer::{Increment, LogWriter};
-use crate::manifest::{Manifest, InstallError, write_durably};
+use crate::manifest::{InstallError, Manifest, write_durably};
 use crate::poison::Poison;
 use crate::range::{Range, RangeStatus};
 use crate::receive::RangeReceiver;
@@ -166,9 +166,9 @@ impl Store {
     /// be acknowledged.
     #[cold]
     pub(crate) fn poison_on_bad_item(&self, slot: Slot) -> Error {
-        self.owner
-            .core
-            .poison_with_reason(&format!("an effect of slot {slot} is too long, or its encoder truncated the buffer"));
+        self.owner.core.poison_with_reason(&format!(
+            "an effect of slot {slot} is too long, or its encoder truncated the buffer"
+        ));
         self.owner.core.poison.error()
     }
 

@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::generation::Generation;
 use crate::journal::Journal;
 use crate::log::LogFile;
-use crate::log::writer::{WriteMode, LogWriter};
+use crate::log::writer::{LogWriter, WriteMode};
 use crate::range::UnsyncedFile;
 use crate::state::Core;
 use crate::sync_threads::SyncThreads;
@@ -174,7 +174,8 @@ impl Syncer {
         if self.journal.is_none() && !self.without_journal {
             let created = Journal::create(&self.core.layout);
             // A full disk is one possible cause. The logs alone are enough.
-            let told = created.inspect_err(|error| tracing::warn!(%error, "no journal; syncing logs directly"));
+            let told =
+                created.inspect_err(|error| tracing::warn!(%error, "no journal; syncing logs directly"));
             self.journal = told.ok();
             self.without_journal = self.journal.is_none();
         }

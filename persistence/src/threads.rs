@@ -8,11 +8,11 @@ use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::WRITE_DELAY_MS;
 
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::log::writer::LogWriter;
 use crate::signal::Urgency;
 use crate::state::Core;
-use crate::sync::{Syncer, NextSync};
+use crate::sync::{NextSync, Syncer};
 
 #[derive(Debug)]
 pub(crate) struct Threads {

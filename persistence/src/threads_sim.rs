@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::log::writer::LogWriter;
 use crate::signal::Urgency;
 use crate::state::Core;
-use crate::sync::{Syncer, NextSync};
+use crate::sync::{NextSync, Syncer};
 
 /// The writer and syncer, shared for stepping.
 pub(crate) type Drivers = Mutex<(LogWriter, Syncer)>;

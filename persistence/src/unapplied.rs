@@ -35,8 +35,9 @@ impl Store {
         let (mut ends, mut effects) = (self.ends(), Vec::new());
         for &(range, records) in runs {
             let end = ends.get_mut(range).ok_or(Error::NoSuchRange { range })?;
-            effects
-                .append(&mut parse_effects(range, *end, records).map_err(|what| Error::Unfit { range, what })?);
+            effects.append(
+                &mut parse_effects(range, *end, records).map_err(|what| Error::Unfit { range, what })?,
+            );
             *end += records.len() as u64;
         }
         let all_ranges = core.all_ranges.lock();

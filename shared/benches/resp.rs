@@ -27,7 +27,10 @@ fn main() {
     for _ in 0..PIPELINE / 4 {
         transaction.extend_from_slice(b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$15\r\n1700000000000-0\r\n:1\r\n");
     }
-    println!("four replies to a published edit: {:.0} ns each", best_time_ns(|| decode_replies(&transaction)));
+    println!(
+        "four replies to a published edit: {:.0} ns each",
+        best_time_ns(|| decode_replies(&transaction))
+    );
     let bulk =
         b"$100\r\n".iter().chain(&[b'x'; 100]).chain(b"\r\n").copied().collect::<Vec<u8>>().repeat(PIPELINE);
     println!("reply of 100 bytes: {:.0} ns", best_time_ns(|| decode_replies(&bulk)));
@@ -57,7 +60,9 @@ fn decode_requests(bytes: &[u8]) {
     let mut args = Vec::new();
     let mut rest = bytes;
     while !rest.is_empty() {
-        let DecodedRequest::Request { consumed } = decode(rest, &mut args).unwrap() else { panic!("a request") };
+        let DecodedRequest::Request { consumed } = decode(rest, &mut args).unwrap() else {
+            panic!("a request")
+        };
         black_box(&args);
         rest = &rest[consumed..];
     }

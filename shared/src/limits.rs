@@ -2,17 +2,17 @@
 //!
 //! Add new limits here, with the rationale for their value.
 
+mod api;
 mod cache;
 mod history;
 mod machine;
-mod api;
 mod sheet;
 mod team;
 
+pub use api::*;
 pub use cache::*;
 pub use history::*;
 pub use machine::*;
-pub use api::*;
 pub use sheet::*;
 pub use team::*;
 

@@ -24,7 +24,8 @@ pub(crate) fn test() -> TaskResult {
     build::binaries(&["rustidocs-server", "rustidocs-node"])?;
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let (server, address) = (profile_dir("debug").join("rustidocs-server"), format!("127.0.0.1:{}", free_port()?));
+    let (server, address) =
+        (profile_dir("debug").join("rustidocs-server"), format!("127.0.0.1:{}", free_port()?));
     let [data, secret] = ["data", "secret"].map(|name| folder.join(name).to_string_lossy().into_owned());
     let options = ["--data", &data, "--secret-file", &secret, "--listen", &address, "--log", "warn"];
     let mut service = Service::start("the service", &server, &options)?;

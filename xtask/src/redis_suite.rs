@@ -145,7 +145,10 @@ fn run(
         .args(skipped)
         .env("TERM", "dumb")
         .current_dir(suite);
-    tcl.stderr(file.try_clone().map_err(path_error(&log))?).stdout(file).status().map_err(path_error(suite))?;
+    tcl.stderr(file.try_clone().map_err(path_error(&log))?)
+        .stdout(file)
+        .status()
+        .map_err(path_error(suite))?;
     if let Some(how) = server.exit_reason() {
         return Err(format!("{unit}: {how}; see {}", data.display()));
     }

@@ -90,7 +90,8 @@ pub(crate) fn check() -> TaskResult {
 pub(crate) fn compile(folder: &Path) -> TaskResult {
     for (language, catalog) in catalogs()? {
         let mut compile = tool("msgfmt", &["--check", "--output-file"]);
-        compile.arg(ensure_dir(&folder.join("locale").join(language).join("LC_MESSAGES"))?.join("rustidocs.mo"));
+        compile
+            .arg(ensure_dir(&folder.join("locale").join(language).join("LC_MESSAGES"))?.join("rustidocs.mo"));
         compile.arg(catalog);
         run_to_completion(compile)?;
     }
@@ -206,7 +207,8 @@ mod tests {
     #[test]
     fn extracts_typescript_literals() {
         let code = r#"{ a: tr('it\'s "kg"'), b: tr("it's"), c: n => trn('row', 'rows', n), d: 'other' }"#;
-        let found: Vec<String> = extract_messages(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
+        let found: Vec<String> =
+            extract_messages(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
         assert_eq!(found, [r#"it's \"kg\" None"#, "it's None", r#"row Some("rows")"#]);
     }
 
@@ -219,7 +221,8 @@ mod tests {
                 "say \"{it}\" \
                  twice", it = "value");
             trn!("one", "{count} rows", 2, count)"#;
-        let found: Vec<String> = extract_messages(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
+        let found: Vec<String> =
+            extract_messages(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
         assert_eq!(found, [r#"say \"{it}\" twice None"#, "plain None", r#"one Some("{count} rows")"#]);
     }
 }

@@ -5,7 +5,7 @@
 
 use cluster::node::replicas::Ack;
 use cluster::replication::frame::{self, FRAME_BYTES_MAX, HEADER_BYTES, RangeDigests};
-use cluster::slot_migration::frame::{TargetFrame, SourceFrame};
+use cluster::slot_migration::frame::{SourceFrame, TargetFrame};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let _first = frame::peek(bytes, FRAME_BYTES_MAX);

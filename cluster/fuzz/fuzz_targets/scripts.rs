@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use rustidocs_lua::{ScriptCall, ScriptCommand, ScriptHost, Interpreter};
+use rustidocs_lua::{Interpreter, ScriptCall, ScriptCommand, ScriptHost};
 
 #[path = "../script_body.rs"]
 mod body;

@@ -7,7 +7,7 @@ use rilua::vm::instructions::{Instruction, MAXARG_SBX, OpCode};
 use rilua::vm::proto::Proto;
 use rilua::{LuaApiMut, ProtoRef};
 
-use crate::values::{Result, State, LuaTable, Val, fail};
+use crate::values::{LuaTable, Result, State, Val, fail};
 
 /// Maximum source size in bytes.
 const SOURCE_BYTES_MAX: usize = 4 << 20;

@@ -10,7 +10,7 @@ use shared::resp::Protocol;
 use crate::compile::compile;
 use crate::library::{self, Globals, json};
 use crate::resp::{COUNTED, ReplyWriter};
-use crate::scope::{self, ScriptCommand, Function, ScriptHost, RegisteredFunction, ScriptState, ScriptScope};
+use crate::scope::{self, Function, RegisteredFunction, ScriptCommand, ScriptHost, ScriptScope, ScriptState};
 use crate::values::{self, State, Val, Values, number};
 use crate::{header, heap, sandbox};
 
@@ -100,7 +100,8 @@ impl Interpreter {
             let value = compile(state, header::body(source), "@user_script", globals.proxy)?;
             Function::anchor(state, value, true)
         });
-        compiled.map_err(|(error, _)| format!("Error compiling script (new function): {}", bare_message(&error)))
+        compiled
+            .map_err(|(error, _)| format!("Error compiling script (new function): {}", bare_message(&error)))
     }
 
     /// Runs a library's source and returns the functions it registers.
@@ -108,7 +109,11 @@ impl Interpreter {
     /// # Errors
     ///
     /// The source does not compile, fails, or registers nothing.
-    pub fn load(&mut self, source: &[u8], host: &mut dyn ScriptHost) -> Result<Vec<RegisteredFunction>, String> {
+    pub fn load(
+        &mut self,
+        source: &[u8],
+        host: &mut dyn ScriptHost,
+    ) -> Result<Vec<RegisteredFunction>, String> {
         let mut is_compiled = false;
         self.run.registered = Some(Vec::new());
         let loaded = self.run_protected(host, |state, globals| {
@@ -172,8 +177,9 @@ impl Interpreter {
         run.json = json::DEFAULTS;
         state.hook.hook_count = state.hook.base_hook_count;
         let bottom = state.top;
-        let result =
-            scope::enter(ScriptScope { host, run }, || catch_unwind(AssertUnwindSafe(|| work(state, globals))));
+        let result = scope::enter(ScriptScope { host, run }, || {
+            catch_unwind(AssertUnwindSafe(|| work(state, globals)))
+        });
         if run.reply.capacity().max(run.command.request.capacity()) > KEPT_BYTES_MAX {
             (run.reply, run.command) = Default::default();
         }
@@ -199,7 +205,10 @@ impl Interpreter {
     }
 }
 
-fn string_array<'w>(state: &mut State, words: impl ExactSizeIterator<Item = &'w [u8]>) -> values::Result<Val> {
+fn string_array<'w>(
+    state: &mut State,
+    words: impl ExactSizeIterator<Item = &'w [u8]>,
+) -> values::Result<Val> {
     let table = state.table(words.len());
     for (index, word) in words.enumerate() {
         heap::check_capacity(state, word.len())?;

@@ -21,6 +21,6 @@ mod scope;
 mod tests;
 mod values;
 
-pub use self::interpreter::{ScriptCall, ScriptError, Interpreter};
+pub use self::interpreter::{Interpreter, ScriptCall, ScriptError};
 pub use self::library::redis::sha1_hex;
-pub use self::scope::{ScriptCommand, Function, ScriptHost, RegisteredFunction};
+pub use self::scope::{Function, RegisteredFunction, ScriptCommand, ScriptHost};

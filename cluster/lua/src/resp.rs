@@ -2,7 +2,7 @@
 
 use shared::resp::{Protocol, write};
 
-use crate::values::{Result, State, LuaTable, Val, Values, fail, number};
+use crate::values::{LuaTable, Result, State, Val, Values, fail, number};
 use crate::{heap, scope};
 
 /// Maximum depth of a script reply. Tables can be cyclic.
@@ -134,7 +134,10 @@ impl ReplyWriter<'_> {
         } else if let Val::Table(map) = self.state.field(table, "map") {
             let entries = self.state.entries(map)?;
             write::map(self.out, self.protocol, entries.len());
-            entries.into_iter().flat_map(<[Val; 2]>::from).try_for_each(|value| self.write_value(value, depth))?;
+            entries
+                .into_iter()
+                .flat_map(<[Val; 2]>::from)
+                .try_for_each(|value| self.write_value(value, depth))?;
         } else if let Val::Table(set) = self.state.field(table, "set") {
             let entries = self.state.entries(set)?;
             write::set(self.out, self.protocol, entries.len());

@@ -2,7 +2,7 @@
 //!
 //! A read-only table is an empty proxy whose metatable forwards reads to the real table and rejects writes.
 
-use crate::values::{Result, State, LuaTable, Val, Values, fail};
+use crate::values::{LuaTable, Result, State, Val, Values, fail};
 
 /// Key that marks a proxy's metatable. Scripts cannot construct it.
 const REAL: Val = Val::LightUserdata(1);

@@ -3,7 +3,7 @@
 
 use shared::resp::{Protocol, write};
 
-use crate::{ScriptCall, ScriptCommand, ScriptHost, Interpreter};
+use crate::{Interpreter, ScriptCall, ScriptCommand, ScriptHost};
 
 #[path = "../../fuzz/script_body.rs"]
 mod fuzzed;

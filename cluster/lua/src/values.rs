@@ -186,12 +186,12 @@ impl Values for State {
         Ok(self.stack_get(position))
     }
 
-    fn give(&mut self, value: Val) -> Result<u32> {
+    fn return_value(&mut self, value: Val) -> Result<u32> {
         self.push(value);
         Ok(1)
     }
 
-    fn give_string(&mut self, bytes: impl AsRef<[u8]>) -> Result<u32> {
+    fn return_string(&mut self, bytes: impl AsRef<[u8]>) -> Result<u32> {
         let string = self.string(bytes);
         self.return_value(string)
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rustidocs_runtime::fs;
 
 use super::error::RuleError;
-use super::user::{RuleContext, AclUser};
+use super::user::{AclUser, RuleContext};
 
 /// Users by name.
 pub type UserTable = BTreeMap<Vec<u8>, Arc<AclUser>>;

@@ -9,9 +9,9 @@
 //! - [`users`]: a node's users, from its configuration and the log. [`acl_file`]: the text format.
 //! - [`log`]: recent denials.
 
+pub mod acl_file;
 pub mod catalog;
 pub mod error;
-pub mod acl_file;
 pub mod log;
 pub mod selector;
 pub mod user;

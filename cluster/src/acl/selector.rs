@@ -123,8 +123,11 @@ impl Selector {
             named.iter().for_each(|command| self.commands[*command] = allows);
             self.first_arguments.retain(|(command, _)| !named.contains(command));
         } else {
-            let bar =
-                name.iter().rposition(|byte| *byte == b'|').filter(|_| allows).ok_or(RuleErrorKind::Unknown)?;
+            let bar = name
+                .iter()
+                .rposition(|byte| *byte == b'|')
+                .filter(|_| allows)
+                .ok_or(RuleErrorKind::Unknown)?;
             let (container, argument) = (&name[..bar], &name[bar + 1..]);
             let command = catalog.find(container).ok_or(RuleErrorKind::Unknown)?;
             let allowed = (command, argument.to_vec());

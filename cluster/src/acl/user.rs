@@ -3,7 +3,7 @@
 use ring::digest::{SHA256, digest};
 
 use super::catalog::Catalog;
-use super::error::{RuleErrorKind, RuleError};
+use super::error::{RuleError, RuleErrorKind};
 use super::selector::{Selector, is_word};
 
 /// The user for unauthenticated connections.
@@ -125,7 +125,8 @@ impl AclUser {
 
     fn remove_password(&mut self, hash: &[u8]) -> Result<(), RuleErrorKind> {
         let passwords = self.passwords.as_mut().ok_or(RuleErrorKind::NoSuchPassword)?;
-        passwords.remove(passwords.iter().position(|known| known == hash).ok_or(RuleErrorKind::NoSuchPassword)?);
+        passwords
+            .remove(passwords.iter().position(|known| known == hash).ok_or(RuleErrorKind::NoSuchPassword)?);
         Ok(())
     }
 

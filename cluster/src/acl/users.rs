@@ -13,10 +13,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-use super::catalog::Catalog;
 use super::acl_file::{self, UserTable, lines, words};
+use super::catalog::Catalog;
 use super::log::AclLog;
-use super::user::{DEFAULT, RuleContext, AclUser, hash};
+use super::user::{AclUser, DEFAULT, RuleContext, hash};
 use crate::config::{Config, RawSettings};
 use crate::keyspace::globals::{Global, Globals};
 
@@ -64,11 +64,11 @@ impl Users {
                     directive.location
                 ));
             }
-            table = lines::read(&config.dir.join(file), users.rule_context(config))?;
+            table = acl_file::read(&config.dir.join(file), users.rule_context(config))?;
         }
         for directive in &settings.users {
             let words: Vec<_> = directive.words.iter().map(String::as_bytes).collect();
-            let added = lines::add(&mut table, &words, users.rule_context(config));
+            let added = acl_file::add(&mut table, &words, users.rule_context(config));
             added.map_err(|why| format!("{}: {why}", directive.location))?;
         }
         users.configure(table);
@@ -132,7 +132,8 @@ impl Users {
     pub fn overridden_names(&self, globals: &Globals) -> Vec<Vec<u8>> {
         let (table, stored) = (self.all(globals), globals.get(Global::Users));
         let state = self.state.lock();
-        let names = lines(&stored).filter(|line| !line.starts_with(b"requirepass")).filter_map(parse_username);
+        let names =
+            lines(&stored).filter(|line| !line.starts_with(b"requirepass")).filter_map(parse_username);
         names.filter(|name| table.get(*name) != state.configured.get(*name)).map(<[u8]>::to_vec).collect()
     }
 
@@ -166,7 +167,8 @@ impl Users {
 
     /// Parses a line written by a node. A newer node may refer to a command that this one lacks.
     fn parse(&self, line: &[u8]) -> Arc<AclUser> {
-        let (name, rules) = (parse_username(line).unwrap_or_default(), words(line).skip(2).collect::<Vec<_>>());
+        let (name, rules) =
+            (parse_username(line).unwrap_or_default(), words(line).skip(2).collect::<Vec<_>>());
         let grammar = RuleContext { catalog: self.catalog, all_channels: false };
         AclUser::new(name, grammar).with_rules(&rules, grammar).map(Arc::new).unwrap_or_else(|error| {
             tracing::error!(user = %name.escape_ascii(), %error, "cannot read a stored user; disabling it");
@@ -207,6 +209,7 @@ fn parse_username(line: &[u8]) -> Option<&[u8]> {
 }
 
 fn without_user(stored: &[u8], name: &[u8]) -> Vec<u8> {
-    let others = stored.split_inclusive(|byte| *byte == b'\n').filter(|line| parse_username(line) != Some(name));
+    let others =
+        stored.split_inclusive(|byte| *byte == b'\n').filter(|line| parse_username(line) != Some(name));
     others.collect::<Vec<_>>().concat()
 }

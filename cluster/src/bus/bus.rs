@@ -20,11 +20,11 @@ use super::encryption::Encryption;
 use super::host::BusHost;
 use super::links::{GossipLink, Links};
 use super::messages::{self, MessageLinks, MessageTooLong, outgoing};
-use super::packet::{self, PacketKind, Packet};
+use super::packet::{self, Packet, PacketKind};
 use super::ports::{Ports, advertised_address};
 use super::unsynced::UnsyncedChanges;
 use crate::config::Config;
-use crate::engine::{Effect, Engine, EngineEvent, LinkId, EngineSettings};
+use crate::engine::{Effect, Engine, EngineEvent, EngineSettings, LinkId};
 use crate::pubsub::PubSub;
 use crate::tls::Tls;
 use crate::topology::describe::WallClock;
@@ -265,7 +265,8 @@ impl Bus {
 
     /// Time until the next tick.
     pub(super) fn time_until_tick(&self) -> Duration {
-        let ms = self.read(|engine| if engine.needs_fast_ticks() { HURRIED_TICK_MS } else { engine.tick_ms() });
+        let ms =
+            self.read(|engine| if engine.needs_fast_ticks() { HURRIED_TICK_MS } else { engine.tick_ms() });
         Duration::from_millis(ms)
     }
 

@@ -69,7 +69,12 @@ pub(super) async fn receive(bus: &Arc<Bus>, link: &Arc<GossipLink>, mut stream: 
 
 /// Serves a gossip link until it closes. `buffer` holds any bytes already read. Returns true if the peer sent
 /// anything.
-pub(super) async fn serve(bus: &Arc<Bus>, link: &Arc<GossipLink>, mut stream: TcpStream, buffer: BytesMut) -> bool {
+pub(super) async fn serve(
+    bus: &Arc<Bus>,
+    link: &Arc<GossipLink>,
+    mut stream: TcpStream,
+    buffer: BytesMut,
+) -> bool {
     let (local, remote) = match (stream.local_addr(), stream.peer_addr()) {
         (Ok(local), Ok(remote)) => (local.ip().to_canonical(), remote.ip().to_canonical()),
         _ => return false,

@@ -23,7 +23,8 @@ use super::wire::{
     PacketReader, put_address, put_epoch, put_hostname, put_in_sync, put_known_shards, put_shard, put_terms,
 };
 use crate::engine::{
-    Claim, ClaimRequest, Heartbeat, Message, InSyncAck, Rumor, RumoredHealth, TransferQuery, Vote, VoteRequest,
+    Claim, ClaimRequest, Heartbeat, InSyncAck, Message, Rumor, RumoredHealth, TransferQuery, Vote,
+    VoteRequest,
 };
 use crate::topology::{Address, RunId, TransferId};
 
@@ -307,7 +308,8 @@ fn decode(frame: PacketFrame<'_>) -> Result<Packet, BadPacket> {
         PacketKind::InSync => Message::InSync(reader.shard()?, reader.in_sync()?),
         PacketKind::Recorded => {
             let shard = reader.shard()?;
-            let recorded = InSyncAck { term: reader.epoch()?, version: reader.u64()?, terms: reader.terms()? };
+            let recorded =
+                InSyncAck { term: reader.epoch()?, version: reader.u64()?, terms: reader.terms()? };
             Message::Recorded(shard, recorded)
         }
         PacketKind::VoteRequest => Message::VoteRequest(Box::new(VoteRequest {
@@ -338,7 +340,11 @@ fn decode(frame: PacketFrame<'_>) -> Result<Packet, BadPacket> {
         }
         PacketKind::ClaimAnswer => Message::ClaimAnswer(TransferId(reader.node_id()?), reader.flag()?),
         PacketKind::TransferRefused => Message::TransferRefused(TransferId(reader.node_id()?)),
-        PacketKind::Publish | PacketKind::Publisher | PacketKind::Interest | PacketKind::InterestChanges | PacketKind::InterestHeard => {
+        PacketKind::Publish
+        | PacketKind::Publisher
+        | PacketKind::Interest
+        | PacketKind::InterestChanges
+        | PacketKind::InterestHeard => {
             return Err(BadPacket::Link(kind));
         }
     };

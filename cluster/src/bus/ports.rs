@@ -58,7 +58,8 @@ mod tests {
             all.put(name, &[value]).unwrap();
         }
         let ports = Ports { clients, tls: 7_443, bus: 17_443 };
-        let Address { port, tls_port, bus_port, .. } = advertised_address(&Config::from_settings(&all).unwrap(), ports, None);
+        let Address { port, tls_port, bus_port, .. } =
+            advertised_address(&Config::from_settings(&all).unwrap(), ports, None);
         [port, tls_port, bus_port]
     }
 

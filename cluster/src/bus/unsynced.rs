@@ -63,7 +63,7 @@ impl UnsyncedChanges {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_runtime::testing::{TestDir, BlockingConnection, wait};
+    use rustidocs_runtime::testing::{BlockingConnection, TestDir, wait};
     use shared::slot::Slot;
 
     use super::*;

@@ -35,7 +35,9 @@ impl ExpiryFormat {
     pub fn to_unix_ms(self, number: i64, now_ms: u64, command: &'static str) -> Result<i64, CommandError> {
         let invalid = CommandError::InvalidExpire(command);
         let millis = match self {
-            ExpiryFormat::Seconds | ExpiryFormat::UnixSeconds => number.checked_mul(1_000).ok_or(invalid.clone())?,
+            ExpiryFormat::Seconds | ExpiryFormat::UnixSeconds => {
+                number.checked_mul(1_000).ok_or(invalid.clone())?
+            }
             ExpiryFormat::Millis | ExpiryFormat::UnixMillis => number,
         };
         match self {

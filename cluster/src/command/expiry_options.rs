@@ -46,8 +46,9 @@ impl ExpiryOptions {
                 Some("keepttl") => set_exclusive(&mut self.expiry, Expiry::Keep),
                 Some("persist") => set_exclusive(&mut self.expiry, Expiry::Persist),
                 _ => {
-                    let (form, number) =
-                        ExpiryFormat::from_option(args, at).zip(indices.next()).ok_or(CommandError::Syntax)?;
+                    let (form, number) = ExpiryFormat::from_option(args, at)
+                        .zip(indices.next())
+                        .ok_or(CommandError::Syntax)?;
                     let old = self.expiry.replace(Expiry::Time(form, number));
                     old.is_none_or(|old| matches!(old, Expiry::Time(other, _) if other == form))
                 }

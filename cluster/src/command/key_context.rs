@@ -4,13 +4,13 @@ mod databases;
 
 use shared::slot::Slot;
 
-use super::notify::{self, KeyspaceEvent, KeyEffect};
+use super::notify::{self, KeyEffect, KeyspaceEvent};
 use super::pending_effects::{PendingEffects, WaitForKeys};
 use super::spec::KeysHandler;
-use super::{Args, Clock, CommandError, Reply, OwnedRequest, expired_fields};
+use super::{Args, Clock, CommandError, OwnedRequest, Reply, expired_fields};
 use crate::keyspace::Partitions;
 use crate::keyspace::clock::Lfu;
-use crate::keyspace::entry::{KeyExpiry, KeyEntry, NEVER};
+use crate::keyspace::entry::{KeyEntry, KeyExpiry, NEVER};
 use crate::keyspace::slot_table::EntryPosition;
 use crate::keyspace::value::{Collection, LiveHash};
 use crate::pubsub::{PubSub, SubscriptionKind};
@@ -482,7 +482,10 @@ impl<'c> KeyContext<'c> {
     /// # Errors
     ///
     /// The error in `found`, unless the key is skipped.
-    pub fn skip_wrong_type_if_unblocked<T>(&self, found: Result<Option<T>, CommandError>) -> Result<Option<T>, CommandError> {
+    pub fn skip_wrong_type_if_unblocked<T>(
+        &self,
+        found: Result<Option<T>, CommandError>,
+    ) -> Result<Option<T>, CommandError> {
         match found {
             Err(CommandError::WrongType) if self.effects.serves => Ok(None),
             found => found,

@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use super::effects::record_effects;
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
-use crate::command::{Args, Clock, CommandSpec, Reply, OwnedRequest, flag, table};
+use crate::command::{Args, Clock, CommandSpec, OwnedRequest, Reply, flag, table};
 use crate::keyspace::blocked::{BlockedClient, WakeReason};
 use crate::keyspace::database::Database;
 use crate::keyspace::tracking::NO_CLIENT;

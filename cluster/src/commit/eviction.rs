@@ -46,7 +46,12 @@ pub fn used_memory(node: &Node) -> u64 {
 }
 
 /// Frees memory according to the policy. Returns false if nothing more can be evicted.
-pub fn evict_until_under_limit(node: &Node, config: &Config, effects: &mut PendingEffects, now_ms: u64) -> bool {
+pub fn evict_until_under_limit(
+    node: &Node,
+    config: &Config,
+    effects: &mut PendingEffects,
+    now_ms: u64,
+) -> bool {
     let policy = config.maxmemory_policy;
     let lfu = Lfu { log_factor: config.lfu_log_factor, decay_min: config.lfu_decay_min };
     let (mut evicted, mut fruitless) = (0, 0);

@@ -10,9 +10,9 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::route::Route;
-use super::{Transaction, finish, remove_all_keys, lock, slot_of};
+use super::{Transaction, finish, lock, remove_all_keys, slot_of};
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, KeysCommand, Reply, OwnedRequest, flag, table};
+use crate::command::{Args, Clock, CommandError, KeysCommand, OwnedRequest, Reply, flag, table};
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::globals::{GLOBAL_BYTES_MAX, Global};
@@ -255,13 +255,12 @@ impl<'n> Import<'n> {
     fn set_libraries(&mut self, sources: &[impl AsRef<[u8]>]) -> Result<(), CommandError> {
         let (globals, value) = (&self.node.keyspace.globals, libraries::join(sources));
         if value.len() > GLOBAL_BYTES_MAX {
-            return Err(CommandError::owned(format!(
-                "the functions exceed {GLOBAL_BYTES_MAX} bytes"
-            )));
+            return Err(CommandError::owned(format!("the functions exceed {GLOBAL_BYTES_MAX} bytes")));
         }
         let _changing = globals.lock();
         if *globals.get(Global::Functions) != *value {
-            self.effects.record_append(self.node.log.append(Global::slot(), &Global::Functions.effect(&value))?);
+            self.effects
+                .record_append(self.node.log.append(Global::slot(), &Global::Functions.effect(&value))?);
             globals.set(Global::Functions, &value);
         }
         Ok(())

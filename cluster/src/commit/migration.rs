@@ -42,7 +42,14 @@ struct Presence {
 }
 
 impl Presence {
-    fn check_keys(&mut self, partition: &Partition, spec: &CommandSpec, args: &Args<'_>, slot: Slot, now_ms: u64) {
+    fn check_keys(
+        &mut self,
+        partition: &Partition,
+        spec: &CommandSpec,
+        args: &Args<'_>,
+        slot: Slot,
+        now_ms: u64,
+    ) {
         let mut seen = usize::from(self.found || self.missing);
         spec.keys.for_each_key(args, &mut |index| {
             let key = args.at(index);

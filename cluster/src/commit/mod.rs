@@ -27,10 +27,10 @@ mod undeclared;
 
 use shared::slot::Slot;
 
-pub use self::blocked::{KeyWait, is_stream_deleted, dequeue};
+pub use self::blocked::{KeyWait, dequeue, is_stream_deleted};
 pub use self::globals::change_global;
 pub use self::migration::{KeyInTransit, KeysInTransit, check_queued, redirect_blocked};
-pub use self::removal::{clear_slot, evict, expire_key, remove_slot_keys, remove_all_keys, remove_expired};
+pub use self::removal::{clear_slot, evict, expire_key, remove_all_keys, remove_expired, remove_slot_keys};
 
 use self::blocked::enqueue;
 use self::effects::{log, record_effects};
@@ -39,7 +39,7 @@ use self::route::Route;
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::spec::KeysHandler;
-use crate::command::{Args, Clock, CommandError, CommandSpec, CommandGroup, Reply, OwnedRequest, flag};
+use crate::command::{Args, Clock, CommandError, CommandGroup, CommandSpec, OwnedRequest, Reply, flag};
 use crate::keyspace::blocked::WakeReason;
 use crate::keyspace::database::Database;
 use crate::keyspace::{Keyspace, Partition, PartitionLocks, Partitions};
@@ -75,8 +75,8 @@ pub fn run(
         check_on_replica(node, spec)?;
     }
     // While paused, even reads must not modify data.
-    let keeps_expired =
-        replica || spec.has(flag::READ) && (node.clients.current_pause().is_some() || cannot_cache(node, spec));
+    let keeps_expired = replica
+        || spec.has(flag::READ) && (node.clients.current_pause().is_some() || cannot_cache(node, spec));
     let clock = Clock { keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);

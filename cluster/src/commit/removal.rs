@@ -2,8 +2,8 @@
 
 use shared::slot::Slot;
 
-use crate::command::notify::KeyspaceEvent;
 use crate::command::expired_fields;
+use crate::command::notify::KeyspaceEvent;
 use crate::command::pending_effects::PendingEffects;
 use crate::keyspace::Partition;
 use crate::keyspace::slot_table::{EntryPosition, SlotTable};
@@ -134,7 +134,12 @@ pub fn remove_slot_keys(node: &Node, slots: impl Iterator<Item = Slot>) {
 }
 
 /// Clears a slot and logs the removal.
-pub fn clear_slot(node: &Node, effects: &mut PendingEffects, partition: &mut Partition, slot: Slot) -> SlotTable {
+pub fn clear_slot(
+    node: &Node,
+    effects: &mut PendingEffects,
+    partition: &mut Partition,
+    slot: Slot,
+) -> SlotTable {
     let keys = partition.take_slot(slot);
     effects.start(false);
     effects.encode(&[b"FLUSHALL"]);

@@ -38,7 +38,11 @@ impl Transaction<'_> {
     /// # Errors
     ///
     /// The redirection or rejection a client would get.
-    pub fn check_keys_local(&mut self, slot: Slot, command: (&CommandSpec, &Args<'_>)) -> Result<(), CommandError> {
+    pub fn check_keys_local(
+        &mut self,
+        slot: Slot,
+        command: (&CommandSpec, &Args<'_>),
+    ) -> Result<(), CommandError> {
         if self.served == Some(slot) || self.node.view.is_mine(slot) {
             self.served = Some(slot);
             return Ok(());

@@ -86,7 +86,10 @@ pub fn load(args: impl Iterator<Item = String>) -> Result<RawSettings, ConfigErr
 
 /// Enables the log if a file disables it and relies on snapshots, as Debian's redis.conf does. Redis takes
 /// snapshots unless given `save ""`, but this node never does.
-fn enable_log_instead_of_snapshots(directives: &[Directive], settings: &mut RawSettings) -> Result<(), ConfigError> {
+fn enable_log_instead_of_snapshots(
+    directives: &[Directive],
+    settings: &mut RawSettings,
+) -> Result<(), ConfigError> {
     let last = |name: &str| directives.iter().rfind(|directive| directive.name == name);
     let snapshots = last("save").is_none() || settings.get("save") != Some("");
     if let Some(off) = last("appendonly").filter(|directive| directive.location != COMMAND_LINE)
@@ -104,7 +107,10 @@ fn enable_log_instead_of_snapshots(directives: &[Directive], settings: &mut RawS
 }
 
 /// Parses `--NAME WORD…` options. Each one extends to the next argument starting with `--`.
-fn parse_options(args: impl Iterator<Item = String>, directives: &mut Vec<Directive>) -> Result<(), ConfigError> {
+fn parse_options(
+    args: impl Iterator<Item = String>,
+    directives: &mut Vec<Directive>,
+) -> Result<(), ConfigError> {
     let location = || COMMAND_LINE.to_owned();
     for arg in args {
         match (arg.strip_prefix("--"), directives.last_mut()) {

@@ -44,8 +44,8 @@ pub enum SupportLevel {
     Missing(&'static str),
 }
 
-use Change::{Live, Start};
-use Meaning::{Idle, Missing, Tuning, Works};
+use Mutability::{Live, Start};
+use SupportLevel::{Idle, Missing, Tuning, Works};
 
 /// A setting's name, kind, default, mutability and support level.
 pub struct SettingSpec(pub &'static str, pub SettingKind, pub &'static str, pub Mutability, pub SupportLevel);

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::kind::SettingKind;
-use super::names::{self, SupportLevel, ROWS};
+use super::names::{self, ROWS, SupportLevel};
 use super::settings::RawSettings;
 
 /// Marker line above newly added settings.
@@ -46,13 +46,19 @@ fn push_line(new: &mut String, name: &str, text: &str) {
             let words: Vec<_> = text.split(' ').collect();
             words.chunks(4).for_each(|row| push(new, &[name, &row.join(" ")]));
         }
-        SettingKind::Words(_) | SettingKind::Percentages | SettingKind::Save if !text.is_empty() => push(new, &[name, text]),
-        SettingKind::Bool | SettingKind::Int(..) | SettingKind::Memory(_) | SettingKind::OneOf(_) | SettingKind::Permissions => {
+        SettingKind::Words(_) | SettingKind::Percentages | SettingKind::Save if !text.is_empty() => {
             push(new, &[name, text])
         }
-        SettingKind::Text | SettingKind::Events | SettingKind::Words(_) | SettingKind::Percentages | SettingKind::Save => {
-            push(new, &[name, &quoted(text)])
-        }
+        SettingKind::Bool
+        | SettingKind::Int(..)
+        | SettingKind::Memory(_)
+        | SettingKind::OneOf(_)
+        | SettingKind::Permissions => push(new, &[name, text]),
+        SettingKind::Text
+        | SettingKind::Events
+        | SettingKind::Words(_)
+        | SettingKind::Percentages
+        | SettingKind::Save => push(new, &[name, &quoted(text)]),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::directives::Directive;
-use super::names::{self, Mutability, HIDDEN, SupportLevel, OLDER, ROWS};
+use super::names::{self, HIDDEN, Mutability, OLDER, ROWS, SupportLevel};
 use super::validated::Config;
 use crate::glob;
 
@@ -140,7 +140,9 @@ impl RawSettings {
             if pairs[..number].iter().any(|(earlier, _)| names::index(earlier) == names::index(name)) {
                 return Err(refused(name, "duplicate parameter"));
             }
-            if let Some(reason) = new.set_or_ignore(name, &[value]).map_err(|reason| refused(name, &reason))? {
+            if let Some(reason) =
+                new.set_or_ignore(name, &[value]).map_err(|reason| refused(name, &reason))?
+            {
                 return Err(refused(name, reason));
             }
         }

@@ -110,10 +110,16 @@ impl TlsConfig {
     fn check_in_cluster(&self, no_plain: bool) -> Result<(), (&'static str, String)> {
         for (name, is_on) in [("tls-cluster", self.cluster), ("tls-replication", self.replication)] {
             if is_on && self.port == 0 {
-                return Err(("tls-port", format!("required by {name}, because other nodes connect to this port")));
+                return Err((
+                    "tls-port",
+                    format!("required by {name}, because other nodes connect to this port"),
+                ));
             }
             if !is_on && self.port != 0 && no_plain {
-                return Err((name, "must be yes when there is no plaintext port, so that nodes can reach each other".into()));
+                return Err((
+                    name,
+                    "must be yes when there is no plaintext port, so that nodes can reach each other".into(),
+                ));
             }
         }
         Ok(())

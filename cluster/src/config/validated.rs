@@ -311,10 +311,7 @@ impl Config {
         }
         let consistency = Consistency::parse(text("consistency").as_bytes()).unwrap_or_default();
         if consistency != Consistency::One && !yes("appendonly") {
-            return Err((
-                "consistency",
-                "persistence is disabled: appendonly must be yes".into(),
-            ));
+            return Err(("consistency", "persistence is disabled: appendonly must be yes".into()));
         }
         let tls = TlsConfig::from_settings(settings)?;
         let first = if tls.cluster || port("port") == 0 { "tls-port" } else { "port" };
@@ -515,7 +512,10 @@ mod tests {
             (&["no", "one"], Ok(None)),
         ] {
             settings.put("replicaof", value).unwrap();
-            assert_eq!(Config::from_settings(&settings).map(|config| config.replicaof).map_err(|error| error.0), source);
+            assert_eq!(
+                Config::from_settings(&settings).map(|config| config.replicaof).map_err(|error| error.0),
+                source
+            );
         }
         let mut settings = RawSettings::default();
         settings.put("cluster-enabled", &["yes"]).unwrap();

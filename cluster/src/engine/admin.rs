@@ -13,7 +13,7 @@ use super::effect::Effect;
 use super::engine::Engine;
 use super::handshake::random_node_id;
 use crate::keyspace::SlotKeys;
-use crate::topology::{Address, Member, Moment, SlotMoves, ShardId, TransferRole};
+use crate::topology::{Address, Member, Moment, ShardId, SlotMoves, TransferRole};
 
 /// Time to ignore gossip about a forgotten node, in milliseconds (Redis Cluster specification, FORGET).
 const FORGOTTEN_MS: u64 = 60_000;
@@ -360,7 +360,11 @@ impl Engine {
     }
 
     /// Rejects a node that cannot send or receive slots.
-    fn check_migration_peer(&self, id: NodeId, unknown: fn(String) -> ClusterAdminError) -> Result<(), ClusterAdminError> {
+    fn check_migration_peer(
+        &self,
+        id: NodeId,
+        unknown: fn(String) -> ClusterAdminError,
+    ) -> Result<(), ClusterAdminError> {
         let member = self.known_member(id).ok_or_else(|| unknown(id.to_string()))?;
         if member.is_primary() { Ok(()) } else { Err(ClusterAdminError::TargetIsReplica) }
     }
@@ -383,7 +387,10 @@ impl Engine {
     /// # Errors
     /// The node knows others or has an epoch, or the number is not a valid epoch.
     pub fn set_config_epoch(&mut self, epoch: i64) -> Result<(), ClusterAdminError> {
-        let number = u64::try_from(epoch).ok().filter(|&e| e <= EPOCH_MAX).ok_or(ClusterAdminError::BadEpoch(epoch))?;
+        let number = u64::try_from(epoch)
+            .ok()
+            .filter(|&e| e <= EPOCH_MAX)
+            .ok_or(ClusterAdminError::BadEpoch(epoch))?;
         if self.topology.len() > 1 {
             return Err(ClusterAdminError::NotAlone);
         }

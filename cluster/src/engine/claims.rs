@@ -52,7 +52,10 @@ impl Engine {
         }
         let Some(member) = self.topology.member_mut(claim.node) else { return };
         let is_known = member.config_epoch == claim.config_epoch;
-        if !member.has_joined() || member.config_epoch > claim.config_epoch || is_known && sender != claim.node {
+        if !member.has_joined()
+            || member.config_epoch > claim.config_epoch
+            || is_known && sender != claim.node
+        {
             return;
         }
         member.config_epoch = claim.config_epoch;

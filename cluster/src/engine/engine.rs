@@ -15,7 +15,7 @@ use super::failover::Failover;
 use super::message::Message;
 use super::slots::transfer::TransferState;
 use super::state::ClusterState;
-use crate::topology::{Address, Contact, Hostname, OutboundLink, Moment, RunId, Topology};
+use crate::topology::{Address, Contact, Hostname, Moment, OutboundLink, RunId, Topology};
 
 /// Tick interval in milliseconds, as in Redis's `clusterCron`. A short node timeout makes ticks more
 /// frequent.

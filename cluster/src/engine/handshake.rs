@@ -8,7 +8,7 @@ use super::engine::Engine;
 use super::event::LinkId;
 use super::message::Heartbeat;
 use super::receive::Packet;
-use crate::topology::{Address, Member, Moment, JoinStage};
+use crate::topology::{Address, JoinStage, Member, Moment};
 
 impl Engine {
     /// Starts a handshake. Returns false if one with this address is in progress, or the cluster is full.

@@ -46,5 +46,6 @@ pub use self::effect::Effect;
 pub use self::engine::{Engine, EngineSettings};
 pub use self::event::{EngineEvent, LinkId};
 pub use self::message::{
-    Claim, ClaimRequest, Heartbeat, Message, InSyncAck, Rumor, RumoredHealth, TransferQuery, Vote, VoteRequest,
+    Claim, ClaimRequest, Heartbeat, InSyncAck, Message, Rumor, RumoredHealth, TransferQuery, Vote,
+    VoteRequest,
 };

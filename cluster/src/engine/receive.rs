@@ -10,7 +10,7 @@ use super::effect::Effect;
 use super::engine::Engine;
 use super::event::LinkId;
 use super::message::{Heartbeat, Message};
-use crate::topology::{Address, Member, Moment, JoinStage};
+use crate::topology::{Address, JoinStage, Member, Moment};
 
 /// The source of a message.
 #[derive(Debug, Clone, Copy)]
@@ -73,8 +73,12 @@ impl Engine {
             Message::Vote(vote) if self.is_member(packet.sender) => {
                 self.handle_vote(packet.sender, vote, now, rng);
             }
-            Message::Handover if self.is_member(packet.sender) => self.handle_handover_request(packet.sender, now),
-            Message::Stopping if self.is_member(packet.sender) => self.handle_shutdown_notice(packet.sender, now, rng),
+            Message::Handover if self.is_member(packet.sender) => {
+                self.handle_handover_request(packet.sender, now)
+            }
+            Message::Stopping if self.is_member(packet.sender) => {
+                self.handle_shutdown_notice(packet.sender, now, rng)
+            }
             Message::Resigned(term) if self.is_member(packet.sender) => {
                 self.handle_resignation(packet.sender, term, now, rng);
             }

@@ -5,7 +5,7 @@ use shared::node_id::NodeId;
 
 use super::engine::Engine;
 use super::message::{Rumor, RumoredHealth};
-use crate::topology::{Member, Moment, JoinStage};
+use crate::topology::{JoinStage, Member, Moment};
 
 impl Engine {
     /// Applies a member's rumors: failure reports, new members, and new addresses for nodes we cannot reach.

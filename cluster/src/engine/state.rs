@@ -42,8 +42,8 @@ impl Engine {
         let my_id = self.topology.my_id();
         // A node that has sent nothing since startup may be down.
         let heard = |m: &&Member| m.id == my_id || (m.is_reachable() && m.contact.pong_received.is_some());
-        let is_heard =
-            self.topology.members().filter(|m| m.is_voter()).filter(heard).count() >= self.topology.majority();
+        let is_heard = self.topology.members().filter(|m| m.is_voter()).filter(heard).count()
+            >= self.topology.majority();
         if is_heard {
             self.state.had_majority = true;
         } else if self.state.had_majority {

@@ -7,7 +7,7 @@ use shared::node_id::NodeId;
 use super::engine::Engine;
 use super::event::LinkId;
 use super::message::Message;
-use crate::topology::{Health, OutboundLink, Member, Moment, JoinStage};
+use crate::topology::{Health, JoinStage, Member, Moment, OutboundLink};
 
 /// Interval between random pings, in milliseconds. Each goes to the least recently seen of a few random
 /// peers.
@@ -54,7 +54,9 @@ impl Engine {
         let Some(id) = self.links.remove(&link) else { return };
         let Some(member) = self.topology.member_mut(id) else { return };
         let backoff_ms = match member.contact.link {
-            OutboundLink::Opening { backoff_ms, .. } => (backoff_ms * 2).clamp(BACKOFF_MS_MIN, BACKOFF_MS_MAX),
+            OutboundLink::Opening { backoff_ms, .. } => {
+                (backoff_ms * 2).clamp(BACKOFF_MS_MIN, BACKOFF_MS_MAX)
+            }
             OutboundLink::Open { .. } | OutboundLink::Down { .. } => BACKOFF_MS_MIN,
         };
         member.contact.link = OutboundLink::Down { retry_at: now.after(backoff_ms), backoff_ms };
@@ -84,9 +86,9 @@ impl Engine {
 
     fn expire_handshakes(&mut self, now: Moment) {
         let timeout = self.settings.node_timeout_ms.max(HANDSHAKE_MS_MIN);
-        for id in self
-            .peers_where(|p| matches!(p.stage, JoinStage::Handshake { since, .. } if now.since(since) > timeout))
-        {
+        for id in self.peers_where(
+            |p| matches!(p.stage, JoinStage::Handshake { since, .. } if now.since(since) > timeout),
+        ) {
             tracing::info!(%id, "handshake abandoned");
             self.drop_member(id, now);
         }
@@ -99,7 +101,9 @@ impl Engine {
 
     fn open_links(&mut self, now: Moment) {
         for id in self.peers_where(|peer| needs_link(peer, now)) {
-            if let Some(OutboundLink::Down { backoff_ms, .. }) = self.topology.member(id).map(|m| m.contact.link) {
+            if let Some(OutboundLink::Down { backoff_ms, .. }) =
+                self.topology.member(id).map(|m| m.contact.link)
+            {
                 self.open_link(id, backoff_ms);
             }
         }

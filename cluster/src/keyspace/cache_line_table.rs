@@ -31,7 +31,11 @@ struct Line {
 
 impl Line {
     fn empty() -> Line {
-        Line { tags: [0; LANES], passed: 0, entries: [KeyEntry::vacant(), KeyEntry::vacant(), KeyEntry::vacant()] }
+        Line {
+            tags: [0; LANES],
+            passed: 0,
+            entries: [KeyEntry::vacant(), KeyEntry::vacant(), KeyEntry::vacant()],
+        }
     }
 }
 
@@ -196,8 +200,10 @@ impl CacheLineTable {
     fn grow(&mut self, hash_of: &impl Fn(&KeyEntry) -> u64) {
         // Rehashing reads every key. Prefetching them together costs one memory stall instead of many.
         self.iter().for_each(KeyEntry::prefetch);
-        let mut larger =
-            CacheLineTable { lines: (0..(self.lines.len() * 2).max(1)).map(|_| Line::empty()).collect(), len: 0 };
+        let mut larger = CacheLineTable {
+            lines: (0..(self.lines.len() * 2).max(1)).map(|_| Line::empty()).collect(),
+            len: 0,
+        };
         for entry in self.drain() {
             larger.put(hash_of(&entry), entry);
         }

@@ -161,7 +161,8 @@ mod tests {
 
     #[test]
     fn value_digest_covers_presence_of_expiry_but_not_its_time() {
-        let of = |key: &[u8], value: &[u8], deadline| value_digest(&KeyEntry::string(key, value, deadline, 0));
+        let of =
+            |key: &[u8], value: &[u8], deadline| value_digest(&KeyEntry::string(key, value, deadline, 0));
         assert_eq!(of(b"key", b"value", 1_000), of(b"other", b"value", 1_007));
         assert_ne!(of(b"key", b"value", 1_000), of(b"key", b"value", NEVER));
         assert_ne!(of(b"key", b"value", NEVER), of(b"key", b"values", NEVER));

@@ -222,7 +222,9 @@ impl Object {
     }
 
     fn measure(&mut self) {
-        let bytes = allocation_size(size_of::<Object>()) + allocation_size(self.key.len()) + self.value.memory_bytes();
+        let bytes = allocation_size(size_of::<Object>())
+            + allocation_size(self.key.len())
+            + self.value.memory_bytes();
         self.clock_and_memory = (bytes as u64) << CLOCK_BITS | self.clock_and_memory & CLOCK_MASK;
     }
 }
@@ -333,7 +335,11 @@ impl StrEntry {
     /// Value length in bytes.
     #[inline]
     pub fn value_len(&self) -> usize {
-        if self.is_compressed() { compression::uncompressed_len(self.raw_value()) } else { self.raw_value().len() }
+        if self.is_compressed() {
+            compression::uncompressed_len(self.raw_value())
+        } else {
+            self.raw_value().len()
+        }
     }
 
     #[inline]

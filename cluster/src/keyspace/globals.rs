@@ -147,7 +147,8 @@ impl Globals {
     pub(crate) fn restore(&self, entry: &[u8]) -> Result<(), String> {
         let (mut values, mut at) = ([&b""[..]; Global::ALL.len()], ENTRY.len());
         while at < entry.len() {
-            let global = bytes_at(entry, &mut at).and_then(Global::from_name).ok_or("unknown global record")?;
+            let global =
+                bytes_at(entry, &mut at).and_then(Global::from_name).ok_or("unknown global record")?;
             values[global as usize] = bytes_at(entry, &mut at).ok_or("truncated global record")?;
         }
         Global::ALL.into_iter().zip(values).for_each(|(global, value)| self.set(global, value));

@@ -3,7 +3,7 @@
 use parking_lot::{RwLockReadGuard, RwLockWriteGuard};
 use shared::limits::PARTITIONS;
 
-use super::{Keyspace, PartitionGuard, Partition};
+use super::{Keyspace, Partition, PartitionGuard};
 
 /// Partitions that a handler may use, by index.
 pub trait Partitions {

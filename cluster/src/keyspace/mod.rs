@@ -17,16 +17,17 @@
 //! - [`tracking`]: keys cached by clients.
 
 pub mod blocked;
+pub mod cache_line_table;
 pub mod clock;
 mod compression;
 pub mod database;
+mod database_ops;
 pub mod database_sizes;
 pub mod digest;
 pub mod dump;
 pub mod entry;
 mod expiring_hashes;
 pub mod globals;
-pub mod cache_line_table;
 pub mod locks;
 pub mod partition;
 mod prefetch;
@@ -36,7 +37,6 @@ pub mod tracking;
 pub mod value;
 pub mod watch;
 pub mod wheel;
-mod database_ops;
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};

@@ -10,11 +10,11 @@ use super::KeyHasher;
 use super::blocked::BlockedClients;
 use super::database::Database;
 use super::database_sizes::{self, DatabaseSizes, Size};
-use super::entry::{KeyExpiry, KeyEntry, NEVER};
+use super::entry::{KeyEntry, KeyExpiry, NEVER};
 use super::expiring_hashes::ExpiringHashes;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
-use super::tracking::{NO_CLIENT, TrackingTable, TrackedSize};
+use super::tracking::{NO_CLIENT, TrackedSize, TrackingTable};
 use super::watch::WatchedKeys;
 use super::wheel::{ExpiringKey, TimingWheel};
 
@@ -115,7 +115,8 @@ impl Partition {
     /// Returns the number of keys in a slot, excluding those in transit.
     pub fn count_in_slot(&self, slot: Slot) -> usize {
         let in_transit = self.in_transit.iter();
-        let in_transit = in_transit.filter(|key| Slot::for_key(key) == slot && self.find(slot, key).is_some());
+        let in_transit =
+            in_transit.filter(|key| Slot::for_key(key) == slot && self.find(slot, key).is_some());
         self.table(slot).len() - in_transit.count()
     }
 
@@ -292,7 +293,9 @@ impl Partition {
             let Some(slot) = number.and_then(Slot::new) else { continue };
             let table = &self.tables[key.slot_index()];
             let entries = table.find_hash(key.hash, self.hasher).filter_map(|position| table.at(position));
-            found.extend(entries.filter(|entry| matches_expiry(entry, &key)).map(|entry| (slot, entry.key().into())));
+            found.extend(
+                entries.filter(|entry| matches_expiry(entry, &key)).map(|entry| (slot, entry.key().into())),
+            );
         }
         more
     }

@@ -7,8 +7,8 @@
 use shared::limits::SLOTS;
 
 use super::KeyHasher;
-use super::entry::KeyEntry;
 use super::cache_line_table::CacheLineTable;
+use super::entry::KeyEntry;
 
 /// Maximum entries per leaf before it splits. They fill 512 lines, which bounds the cost of a split.
 const LEAF_ENTRIES_MAX: usize = 1_280;
@@ -141,7 +141,8 @@ impl SlotTable {
             }
             let leaf = Leaf { depth: 0, table: std::mem::take(table) };
             let len = leaf.table.len();
-            self.0 = TableLayout::Many(Box::new(Directory { depth: 0, index: vec![0], leaves: vec![leaf], len }));
+            self.0 =
+                TableLayout::Many(Box::new(Directory { depth: 0, index: vec![0], leaves: vec![leaf], len }));
         }
         if let TableLayout::Many(directory) = &mut self.0 {
             directory.insert(hash, entry, hasher);
@@ -198,7 +199,8 @@ impl SlotTable {
 
     /// Returns the size of the tables in bytes, excluding the entries' allocations.
     pub fn table_memory(&self) -> usize {
-        let tables: usize = (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).map(CacheLineTable::memory).sum();
+        let tables: usize =
+            (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).map(CacheLineTable::memory).sum();
         match &self.0 {
             TableLayout::One(_) => tables,
             TableLayout::Many(directory) => {
@@ -269,7 +271,8 @@ impl Directory {
             self.depth += 1;
         }
         let mut old = std::mem::take(&mut self.leaves[leaf].table);
-        let mut halves = [CacheLineTable::with_capacity(old.len() / 2), CacheLineTable::with_capacity(old.len() / 2)];
+        let mut halves =
+            [CacheLineTable::with_capacity(old.len() / 2), CacheLineTable::with_capacity(old.len() / 2)];
         for entry in old.drain() {
             let hash = hasher.hash(entry.key());
             let half = &mut halves[top_bits(order(hash), depth + 1) & 1];

@@ -19,7 +19,7 @@ use std::ops::Range;
 use persistence::Replay;
 use shared::limits::BULK_BYTES_MAX;
 use shared::resp::Protocol;
-use shared::resp::request::{RequestLimits, DecodedRequest, decode_with_limits};
+use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::slot::Slot;
 
 use crate::command::key_context::KeyContext;
@@ -32,7 +32,8 @@ use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
 use crate::pubsub::PubSub;
 
 /// A stored key can be longer than any client argument.
-const BOUNDS: RequestLimits = RequestLimits { bulk_bytes_max: BULK_BYTES_MAX + PREFIX_BYTES, ..RequestLimits::AUTHENTICATED };
+const BOUNDS: RequestLimits =
+    RequestLimits { bulk_bytes_max: BULK_BYTES_MAX + PREFIX_BYTES, ..RequestLimits::AUTHENTICATED };
 
 thread_local! {
     static BUFFERS: RefCell<(PendingEffects, Vec<u8>, Vec<Range<usize>>)> = RefCell::default();
@@ -143,7 +144,9 @@ impl KeyspaceReplay<'_> {
             return Ok(());
         }
         if args.is(0, "setglobal") && args.len() == 3 {
-            self.keyspace.globals.set(Global::from_name(args.at(1)).ok_or("unknown global record")?, args.at(2));
+            self.keyspace
+                .globals
+                .set(Global::from_name(args.at(1)).ok_or("unknown global record")?, args.at(2));
             return Ok(());
         }
         // The log may refer to a database that the config no longer allows.
@@ -157,7 +160,8 @@ impl KeyspaceReplay<'_> {
             locks.partition(slot.partition()).swap_databases(slot, database(1)?, database(2)?);
             return Ok(());
         }
-        let Some(command) = table::find_logged(args.at(0)).filter(|command| command.spec.accepts_arity(args.len()))
+        let Some(command) =
+            table::find_logged(args.at(0)).filter(|command| command.spec.accepts_arity(args.len()))
         else {
             return Err(format!("unknown keyspace command {name}"));
         };

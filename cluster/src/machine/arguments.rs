@@ -47,7 +47,8 @@ impl MachineArgs {
             }
         }
         let (Some(name), Some(port), Some(dir)) = (name, port, dir) else { return Err(USAGE.into()) };
-        let settings = (port..port.saturating_add(MACHINE_NODES)).map(|port| node_settings(&file, &name, port, &dir));
+        let settings =
+            (port..port.saturating_add(MACHINE_NODES)).map(|port| node_settings(&file, &name, port, &dir));
         Ok(MachineArgs { settings: settings.collect::<Result<_, _>>()?, name, seeds, dir })
     }
 }

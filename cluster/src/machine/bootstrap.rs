@@ -7,7 +7,7 @@ use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::time::{self, Duration};
 use shared::limits::{MACHINE_NODES, SLOTS};
 
-use super::{MachineArgs, LocalNode};
+use super::{LocalNode, MachineArgs};
 use crate::topology::{Member, Topology};
 
 /// Timeout for resolving and connecting to a seed.
@@ -24,7 +24,9 @@ pub(super) async fn join(own: &[LocalNode], arguments: &MachineArgs) -> Result<b
     };
     // An isolated or reset node joins its sibling's cluster. They must not meet over loopback, or a node
     // would adopt that as its address.
-    let Some(peer) = member.bus.read(|engine| remote_node_address(engine.topology())) else { return Ok(true) };
+    let Some(peer) = member.bus.read(|engine| remote_node_address(engine.topology())) else {
+        return Ok(true);
+    };
     let mut is_joined = true;
     for node in own {
         if node.bus.read(|engine| remote_node_address(engine.topology()).is_none()) {

@@ -14,9 +14,9 @@
 //! - [`plan`]: computes the next step; no I/O. [`reconciler`]: executes this machine's steps when safe.
 
 pub mod arguments;
-pub mod reconciler;
 pub mod bootstrap;
 pub mod plan;
+pub mod reconciler;
 
 use std::sync::Arc;
 
@@ -41,7 +41,8 @@ struct LocalNode {
 impl LocalNode {
     fn from_running(running: &RunningNode) -> Option<LocalNode> {
         let node = Arc::clone(running.node());
-        let client = rebalance::RebalanceArgs::from_settings(&node.settings.read().0, Default::default()).client_config();
+        let client = rebalance::RebalanceArgs::from_settings(&node.settings.read().0, Default::default())
+            .client_config();
         let address = Address::new("127.0.0.1", node.config().tls.port);
         Some(LocalNode { bus: node.bus.clone()?, node, address, client })
     }

@@ -11,8 +11,8 @@ use shared::limits::MACHINES_FOR_FAILOVER;
 use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
-use crate::rebalance::plan;
 use crate::rebalance::overview::Primary;
+use crate::rebalance::plan;
 
 /// The planner's view of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,7 +51,9 @@ impl LayoutStep {
     /// The node that executes the step.
     pub fn node(&self) -> NodeId {
         match self {
-            LayoutStep::TakeOver(node) | LayoutStep::Replicate { node, .. } | LayoutStep::Release(node) => *node,
+            LayoutStep::TakeOver(node) | LayoutStep::Replicate { node, .. } | LayoutStep::Release(node) => {
+                *node
+            }
             LayoutStep::Move(step) => step.from,
         }
     }
@@ -91,8 +93,9 @@ impl<'p> Layout<'p> {
         let mut keepers: Vec<&Peer> = if layout.machines.len() < MACHINES_FOR_FAILOVER {
             layout.remaining_peers().max_by_key(|peer| (peer.slots.len(), rank(peer))).into_iter().collect()
         } else {
-            let keeper =
-                |machine: &&str| layout.remaining_peers().filter(|it| it.machine == *machine).max_by_key(rank);
+            let keeper = |machine: &&str| {
+                layout.remaining_peers().filter(|it| it.machine == *machine).max_by_key(rank)
+            };
             layout.machines.iter().filter_map(keeper).collect()
         };
         keepers.sort_by_key(|keeper| keeper.slots.is_empty());
@@ -174,7 +177,8 @@ impl<'p> Layout<'p> {
             let others = self.primaries().filter(|it| it.machine != spare.machine);
             Some((spare, others.min_by_key(|it| it.slots.len())?))
         })?;
-        (spare.primary != Some(primary.id)).then_some(LayoutStep::Replicate { node: spare.id, primary: primary.id })
+        (spare.primary != Some(primary.id))
+            .then_some(LayoutStep::Replicate { node: spare.id, primary: primary.id })
     }
 
     /// Detaches a keeper that is still a replica, or a replica whose primary is being retired.

@@ -170,7 +170,11 @@ fn recovered_machine_regains_primary_without_moving_slots() {
     for seed in 0..4 {
         let mut model = Model::with_machines(3 + seed as usize % 2, seed);
         model.fail().unwrap();
-        assert_eq!(model.converge(), ConvergenceStats { moved: 0, takeovers: 1, has_exposed: false }, "seed {seed}");
+        assert_eq!(
+            model.converge(),
+            ConvergenceStats { moved: 0, takeovers: 1, has_exposed: false },
+            "seed {seed}"
+        );
     }
 }
 

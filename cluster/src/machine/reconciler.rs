@@ -11,8 +11,8 @@ use shared::limits::{LEAVING_PRIORITY, LEFT_FILE, MACHINE_NODES, SLOTS};
 use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
-use super::plan::{self, Peer, LayoutStep};
-use super::{MachineArgs, LocalNode, bootstrap};
+use super::plan::{self, LayoutStep, Peer};
+use super::{LocalNode, MachineArgs, bootstrap};
 use crate::engine::Engine;
 use crate::start::RunningNode;
 use crate::topology::{Member, Topology};
@@ -40,7 +40,9 @@ pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
         }
         if Instant::now() >= next_attempt {
             let state = match reconcile(&own, arguments, &seen, Instant::now() >= votes_from).await {
-                Ok(ReconcileState::Left) => return tracing::info!("the cluster no longer needs this machine"),
+                Ok(ReconcileState::Left) => {
+                    return tracing::info!("the cluster no longer needs this machine");
+                }
                 Ok(ReconcileState::Arranged) => "the cluster is balanced".to_owned(),
                 Ok(ReconcileState::Busy) => "rebalancing the cluster".to_owned(),
                 Err(why) => format!("cluster rebalancing is on hold: {why}"),
@@ -195,8 +197,10 @@ async fn forget_dead_nodes(node: &LocalNode) -> Result<(), String> {
             let heirs = topology.members().filter(|it| it.hostname == dead.hostname && it.is_reachable());
             dead.hostname.get().is_none() || heirs.count() >= usize::from(MACHINE_NODES)
         };
-        let dead = topology.peers().filter(|it| it.has_joined() && !it.is_reachable() && it.slots().is_empty());
-        let is_orphan = topology.my_primary().is_some_and(|it| !it.is_reachable() && is_empty_shard(topology, it));
+        let dead =
+            topology.peers().filter(|it| it.has_joined() && !it.is_reachable() && it.slots().is_empty());
+        let is_orphan =
+            topology.my_primary().is_some_and(|it| !it.is_reachable() && is_empty_shard(topology, it));
         (is_orphan && is_empty, dead.filter(is_replaced).map(|it| it.id).collect::<Vec<_>>())
     });
     if is_orphan {

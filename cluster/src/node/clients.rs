@@ -10,7 +10,7 @@ use rustidocs_runtime::time::Instant;
 use tokio::sync::{oneshot, watch};
 
 use super::traffic::{ClientTraffic, Traffic};
-use crate::acl::user::{DEFAULT, AclUser};
+use crate::acl::user::{AclUser, DEFAULT};
 use crate::pubsub::Subscriber;
 use crate::pubsub::outbox::Outbox;
 

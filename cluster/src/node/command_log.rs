@@ -54,14 +54,26 @@ pub struct CommandLog {
 impl CommandLog {
     /// Logs a command if `measure` reaches the threshold, evicting the oldest entries.
     #[inline]
-    pub fn record(&self, limit: LogLimit, measure: u64, request: (&CommandSpec, &Args<'_>), client: &ClientInfo) {
+    pub fn record(
+        &self,
+        limit: LogLimit,
+        measure: u64,
+        request: (&CommandSpec, &Args<'_>),
+        client: &ClientInfo,
+    ) {
         if measure >= limit.threshold {
             self.add(limit.len_max, measure, request, client);
         }
     }
 
     #[cold]
-    fn add(&self, len_max: usize, measure: u64, (spec, args): (&CommandSpec, &Args<'_>), client: &ClientInfo) {
+    fn add(
+        &self,
+        len_max: usize,
+        measure: u64,
+        (spec, args): (&CommandSpec, &Args<'_>),
+        client: &ClientInfo,
+    ) {
         let mut words: Vec<_> =
             redaction::redacted_args(spec, args).into_iter().take(WORDS_MAX).map(truncate_arg).collect();
         if args.len() > WORDS_MAX {

@@ -135,7 +135,8 @@ impl Invalidations {
     /// calls this.
     pub async fn next(&self) -> Arc<Invalidation> {
         loop {
-            let next = self.all.lock().iter().find(|one| one.transition_to(InvalidationState::Running)).cloned();
+            let next =
+                self.all.lock().iter().find(|one| one.transition_to(InvalidationState::Running)).cloned();
             match next {
                 Some(next) => return next,
                 None => self.added.notified().await,

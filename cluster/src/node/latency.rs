@@ -168,6 +168,9 @@ mod tests {
         let counts = distribution.counts();
         let percentiles = [0.0, 50.0, 51.0, 99.0, 100.0].map(|percent| counts.percentile_ns(percent));
         assert_eq!(percentiles, [503, 503, 1_023, 20_479, DURATION_NS_MAX]);
-        assert_eq!(Vec::from_iter(counts.power_of_two_buckets_us()), [(1, 90), (32, 99), (1_099_511_627, 100)]);
+        assert_eq!(
+            Vec::from_iter(counts.power_of_two_buckets_us()),
+            [(1, 90), (32, 99), (1_099_511_627, 100)]
+        );
     }
 }

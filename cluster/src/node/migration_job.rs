@@ -117,7 +117,13 @@ pub struct MigrationStatus {
 
 impl MigrationJob {
     /// Creates a queued migration.
-    pub fn new(id: TransferId, operation: MigrationDirection, slots: SlotSet, source: NodeId, target: NodeId) -> MigrationJob {
+    pub fn new(
+        id: TransferId,
+        operation: MigrationDirection,
+        slots: SlotSet,
+        source: NodeId,
+        target: NodeId,
+    ) -> MigrationJob {
         let now = time::now_ms();
         let progress =
             Progress { state: MigrationState::Waiting, message: String::new(), updated_ms: now, acked_ms: 0 };
@@ -143,7 +149,12 @@ impl MigrationJob {
     /// The current status.
     pub fn status(&self) -> MigrationStatus {
         let Progress { state, message, updated_ms, acked_ms } = &*self.progress.lock();
-        MigrationStatus { state: *state, message: message.clone(), updated_ms: *updated_ms, acked_ms: *acked_ms }
+        MigrationStatus {
+            state: *state,
+            message: message.clone(),
+            updated_ms: *updated_ms,
+            acked_ms: *acked_ms,
+        }
     }
 
     /// Enters a new state.

@@ -12,7 +12,7 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
-use super::migration_job::{MigrationJob, MigrationDirection, MigrationState};
+use super::migration_job::{MigrationDirection, MigrationJob, MigrationState};
 use crate::engine::ClaimRequest;
 use crate::keyspace::Keyspace;
 use crate::topology::TransferId;
@@ -91,7 +91,9 @@ impl SlotMigrations {
     }
 
     pub(crate) fn next_export(&self) -> Option<Arc<MigrationJob>> {
-        let waits = |job: &&Arc<MigrationJob>| job.operation == MigrationDirection::Export && job.state() == MigrationState::Waiting;
+        let waits = |job: &&Arc<MigrationJob>| {
+            job.operation == MigrationDirection::Export && job.state() == MigrationState::Waiting
+        };
         self.jobs.lock().iter().find(waits).cloned()
     }
 
@@ -187,7 +189,11 @@ pub(crate) struct PendingClaim {
 
 impl Default for SlotClaims {
     fn default() -> SlotClaims {
-        SlotClaims { added: Mutex::default(), room: Arc::new(Semaphore::new(CLAIMS_MAX)), wakes: Notify::new() }
+        SlotClaims {
+            added: Mutex::default(),
+            room: Arc::new(Semaphore::new(CLAIMS_MAX)),
+            wakes: Notify::new(),
+        }
     }
 }
 

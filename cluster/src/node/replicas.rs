@@ -122,7 +122,8 @@ impl FeedList {
         };
         let saved = self.waited_for.as_ref().is_some_and(|copies| copies.iter().all(has));
         #[cfg(feature = "sim")]
-        if !saved && self.waited_for.is_some() && rustidocs_runtime::sim::trigger_bug("saved-without-the-set") {
+        if !saved && self.waited_for.is_some() && rustidocs_runtime::sim::trigger_bug("saved-without-the-set")
+        {
             return true;
         }
         saved

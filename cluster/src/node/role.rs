@@ -261,7 +261,9 @@ impl Replication {
         if std::mem::replace(&mut link.has_warned, true) {
             return Ok(());
         }
-        Err(CommandError::owned(format!("ERR {why}. Run REPLICAOF NO ONE again to continue with the current data")))
+        Err(CommandError::owned(format!(
+            "ERR {why}. Run REPLICAOF NO ONE again to continue with the current data"
+        )))
     }
 
     /// Promotes the node (`REPLICAOF NO ONE`). The link to the old primary is closed first, then the node

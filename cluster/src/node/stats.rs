@@ -330,7 +330,8 @@ mod tests {
     fn every_error_is_counted() {
         let stats = Stats::new(std::iter::empty());
         let codes = 2 * ERROR_CODES_MAX as u64;
-        (0..codes).for_each(|code| stats.record_error(&CommandError::owned(format!("CODE{code} of a client"))));
+        (0..codes)
+            .for_each(|code| stats.record_error(&CommandError::owned(format!("CODE{code} of a client"))));
         let errors = stats.errors();
         assert_eq!(errors.len(), ERROR_CODES_MAX + 1);
         assert_eq!(errors.iter().map(|(_, count)| count).sum::<u64>(), codes);

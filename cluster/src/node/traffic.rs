@@ -106,7 +106,8 @@ impl Rates {
         let now = Instant::now();
         if let Some((then, before)) = self.last.replace((now, total)) {
             let passed_ms = ((now - then).as_millis() as u64).max(1);
-            self.per_second = total.zip_with(before, |now, then| now.saturating_sub(then) * 1_000 / passed_ms);
+            self.per_second =
+                total.zip_with(before, |now, then| now.saturating_sub(then) * 1_000 / passed_ms);
         }
     }
 }

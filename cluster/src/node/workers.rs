@@ -96,7 +96,11 @@ impl Workers {
     ///
     /// # Errors
     /// The thread or its runtime cannot be started.
-    pub fn spawn_dedicated(&self, name: &str, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
+    pub fn spawn_dedicated(
+        &self,
+        name: &str,
+        task: impl Future<Output = ()> + Send + 'static,
+    ) -> io::Result<()> {
         let mut stop = self.stopping.subscribe();
         let until = async move {
             tokio::select! {

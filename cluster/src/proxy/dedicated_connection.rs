@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use rustidocs_runtime::client::connection::{RespConnection, Failure, Replies as _};
+use rustidocs_runtime::client::connection::{Failure, Replies as _, RespConnection};
 use rustidocs_runtime::time::{self, Instant};
 use shared::limits::PROXY_DEDICATED_MAX;
 use shared::resp::write;

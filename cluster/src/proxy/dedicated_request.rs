@@ -10,8 +10,8 @@ use shared::resp::write;
 use shared::slot::Slot;
 use tokio::sync::oneshot;
 
-use super::forwarded_wait::ForwardedWait;
 use super::dedicated_connection::DedicatedConnection;
+use super::forwarded_wait::ForwardedWait;
 use super::mode::SessionMode;
 use super::pool::{self, RequestOrigin};
 use super::redirect_kind::RedirectKind;
@@ -158,7 +158,11 @@ impl Execution<'_> {
             return match self.send_with_retries(slot, request, false, &mut unblocked).await {
                 Ok((connection, replies)) => {
                     let watch = RemoteWatch { slot, connection: Some(connection) };
-                    DedicatedOutcome { reply: replies.last().to_vec(), watch: Some(watch), ..DedicatedOutcome::default() }
+                    DedicatedOutcome {
+                        reply: replies.last().to_vec(),
+                        watch: Some(watch),
+                        ..DedicatedOutcome::default()
+                    }
                 }
                 Err(error) => DedicatedOutcome::error(&error),
             };
@@ -223,7 +227,9 @@ impl Execution<'_> {
                     let replies = 1 + usize::from(target.asking);
                     let waited = Instant::now();
                     match self.send_to_owner(owner, &asked, replies, unblocked).await {
-                        Err(Failure::Unknown(why)) if writes => return Err(retry::unknown_outcome_error(&why)),
+                        Err(Failure::Unknown(why)) if writes => {
+                            return Err(retry::unknown_outcome_error(&why));
+                        }
                         Err(Failure::Refused(why)) => return Err(format!("ERR cluster-proxy: {why}")),
                         Err(Failure::NotSent(why) | Failure::Unknown(why)) => {
                             (target, hops) = (Target::default(), 0);

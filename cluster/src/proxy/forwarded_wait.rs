@@ -113,7 +113,8 @@ impl ForwardedWait {
         owner: SocketAddr,
         token: &str,
     ) -> Result<Vec<i64>, QueryError> {
-        let lost = |failure: Failure| QueryError { error: unknown_state_error(&failure.message()), not_known: true };
+        let lost =
+            |failure: Failure| QueryError { error: unknown_state_error(&failure.message()), not_known: true };
         let mut connection = DedicatedConnection::open(node, owner, mode).await.map_err(lost)?;
         let mut request = Vec::new();
         write::request(&mut request, &["CLIENT", "PROXY", "CLAIM", token]);

@@ -19,10 +19,10 @@
 //! - [`forwarded_session`]: the owner's side of a forwarded session.
 
 pub mod batch;
-pub mod forwarded_wait;
 pub mod dedicated_connection;
 pub mod dedicated_request;
 pub mod forwarded_session;
+pub mod forwarded_wait;
 pub mod mode;
 mod owner;
 pub mod pool;

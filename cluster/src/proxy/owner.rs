@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use rustidocs_runtime::client::Address;
-use rustidocs_runtime::client::connection::{RespConnection, Connector, Failure};
+use rustidocs_runtime::client::connection::{Connector, Failure, RespConnection};
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::{Protocol, ServerError, Value, write};
 
@@ -102,7 +102,8 @@ pub(super) async fn connect(
     for _ in 0..before {
         check_reply(address, connection.read(deadline).await.map_err(broken)?)?;
     }
-    let id = check_reply(address, connection.read(deadline).await.map_err(broken)?)?.as_int().unwrap_or_default();
+    let id =
+        check_reply(address, connection.read(deadline).await.map_err(broken)?)?.as_int().unwrap_or_default();
     let token = check_reply(address, connection.read(deadline).await.map_err(broken)?)?;
     let stranger = || rejection(format!("{address} does not accept forwarded requests"));
     let token = token.as_str().ok_or_else(stranger)?.into();

@@ -46,7 +46,12 @@ pub struct RequestOrigin {
 }
 
 /// Returns the shared link for this client.
-pub(super) fn link(node: &Arc<Node>, address: SocketAddr, mode: SessionMode, origin: RequestOrigin) -> Arc<NodeLink<Replies>> {
+pub(super) fn link(
+    node: &Arc<Node>,
+    address: SocketAddr,
+    mode: SessionMode,
+    origin: RequestOrigin,
+) -> Arc<NodeLink<Replies>> {
     let key = (address, mode.code(), origin.client % PROXY_LINKS_PER_PEER as u64);
     POOL.with_borrow_mut(|pool| {
         if let Some(link) = pool.links.get(&key).filter(|link| !link.is_closed()) {

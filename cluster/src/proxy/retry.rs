@@ -6,18 +6,18 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
-use rustidocs_runtime::client::connection::{RequestResult, Failure, LinkRequest};
+use rustidocs_runtime::client::connection::{Failure, LinkRequest, RequestResult};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::write;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::batch::{ForwardOutcome, ForwardBatch, Hop};
+use super::batch::{ForwardBatch, ForwardOutcome, Hop};
 use super::redirect_kind::RedirectKind;
 use super::replies::Replies;
 use super::{count_forwarded, pause, pool, request_timeout};
 use crate::node::Node;
-use crate::topology::view::{SlotOwner, Owners};
+use crate::topology::view::{Owners, SlotOwner};
 
 /// Parts sent together to one owner.
 struct Group {
@@ -167,7 +167,9 @@ impl ForwardBatch {
             Err(Failure::NotSent(why)) => self.handle_unsent(group, &why, attempt),
             // Reads are safe to retry.
             Err(Failure::Unknown(why)) if !group.writes => self.handle_unsent(group, &why, attempt),
-            Err(Failure::Refused(why)) => self.fail_group(group, &format!("ERR cluster-proxy: {why}"), attempt),
+            Err(Failure::Refused(why)) => {
+                self.fail_group(group, &format!("ERR cluster-proxy: {why}"), attempt)
+            }
             Err(Failure::Unknown(why)) => self.fail_group(group, &unknown_outcome_error(&why), attempt),
         }
     }
@@ -223,9 +225,7 @@ pub(super) fn owner(owners: &Owners, slot: Slot, own: SocketAddr) -> Option<Sock
 
 /// The error for a write that was sent but not answered.
 pub(super) fn unknown_outcome_error(why: &str) -> String {
-    format!(
-        "ERR cluster-proxy: the outcome is unknown; the command may have run or may still run: {why}"
-    )
+    format!("ERR cluster-proxy: the outcome is unknown; the command may have run or may still run: {why}")
 }
 
 /// The text of an error reply.

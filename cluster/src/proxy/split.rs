@@ -139,7 +139,8 @@ mod tests {
     use crate::command::table;
 
     fn split_line(line: &str) -> Option<Vec<(Vec<String>, Vec<usize>)>> {
-        let request = OwnedRequest::from_words(line.split(' ').map(str::as_bytes).collect::<Vec<_>>().into_iter());
+        let request =
+            OwnedRequest::from_words(line.split(' ').map(str::as_bytes).collect::<Vec<_>>().into_iter());
         let args = request.args();
         let split = Split::for_command(&table::find(args.at(0))?.spec)?;
         let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();

@@ -241,7 +241,8 @@ mod tests {
         let mut often = (None, Topics::default());
         let mut seldom = (None, Topics::default());
         for step in 0..20_000 {
-            let topic = if rng.below(10) == 0 { InterestTopic::Patterns } else { slot(rng.below(300) as u16) };
+            let topic =
+                if rng.below(10) == 0 { InterestTopic::Patterns } else { slot(rng.below(300) as u16) };
             match rng.below(20) {
                 0 => interest.sweep(),
                 1..10 => interest.add(topic),

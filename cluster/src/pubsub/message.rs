@@ -41,7 +41,13 @@ impl<'m> EncodedMessage<'m> {
 /// Writes a subscribe or unsubscribe confirmation. `name` is the channel or pattern, or `None` if there was
 /// nothing to unsubscribe from. `count` is the connection's current subscription count; sharded channels are
 /// counted separately.
-pub fn write_confirmation(out: &mut Vec<u8>, protocol: Protocol, kind: &str, name: Option<&[u8]>, count: usize) {
+pub fn write_confirmation(
+    out: &mut Vec<u8>,
+    protocol: Protocol,
+    kind: &str,
+    name: Option<&[u8]>,
+    count: usize,
+) {
     write::push(out, protocol, 3);
     write::bulk(out, kind.as_bytes());
     match name {

@@ -20,7 +20,7 @@ pub mod registry;
 pub mod subscriber;
 
 pub use registry::PubSub;
-pub use subscriber::{SubscriptionKind, Subscriber, Subscription};
+pub use subscriber::{Subscriber, Subscription, SubscriptionKind};
 
 #[cfg(test)]
 mod tests;

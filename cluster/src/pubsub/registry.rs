@@ -13,7 +13,7 @@ use shared::slot_set::SlotSet;
 use super::channel::Channel;
 use super::interest::{Interest, InterestTopic};
 use super::message::{EncodedMessage, write_confirmation};
-use super::subscriber::{SubscriptionKind, Subscriber};
+use super::subscriber::{Subscriber, SubscriptionKind};
 use crate::config::validated::OutputLimit;
 use crate::glob;
 
@@ -109,7 +109,12 @@ impl PubSub {
         subscriber.push(message.into(), limit);
     }
 
-    pub(super) fn subscribe(&self, subscriber: &Arc<Subscriber>, scope: SubscriptionKind, name: &[u8]) -> usize {
+    pub(super) fn subscribe(
+        &self,
+        subscriber: &Arc<Subscriber>,
+        scope: SubscriptionKind,
+        name: &[u8],
+    ) -> usize {
         let mut names = subscriber.names.lock();
         let name = Bytes::copy_from_slice(name);
         if names.for_scope(scope).insert(name.clone()) {
@@ -140,7 +145,12 @@ impl PubSub {
         entry.or_default().add(subscriber);
     }
 
-    pub(super) fn unsubscribe(&self, subscriber: &Arc<Subscriber>, scope: SubscriptionKind, name: &[u8]) -> usize {
+    pub(super) fn unsubscribe(
+        &self,
+        subscriber: &Arc<Subscriber>,
+        scope: SubscriptionKind,
+        name: &[u8],
+    ) -> usize {
         let mut names = subscriber.names.lock();
         if names.for_scope(scope).remove(name) {
             match scope {
@@ -168,11 +178,15 @@ impl PubSub {
     pub fn active(&self, scope: SubscriptionKind, pattern: Option<&[u8]>) -> Vec<Bytes> {
         let wanted = |name: &Bytes| pattern.is_none_or(|pattern| glob::matches(pattern, name));
         let mut names: Vec<Bytes> = match scope {
-            SubscriptionKind::Channel => self.channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect(),
+            SubscriptionKind::Channel => {
+                self.channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect()
+            }
             SubscriptionKind::Shard => {
                 self.shard_channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect()
             }
-            SubscriptionKind::Pattern => self.patterns.read().keys().filter(|name| wanted(name)).cloned().collect(),
+            SubscriptionKind::Pattern => {
+                self.patterns.read().keys().filter(|name| wanted(name)).cloned().collect()
+            }
         };
         names.sort();
         names

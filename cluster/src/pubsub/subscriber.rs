@@ -56,7 +56,9 @@ impl SubscribedNames {
     /// Returns the count used in confirmations. Sharded channels are counted separately.
     pub(super) fn confirmed_count(&self, scope: SubscriptionKind) -> usize {
         match scope {
-            SubscriptionKind::Channel | SubscriptionKind::Pattern => self.channels.len() + self.patterns.len(),
+            SubscriptionKind::Channel | SubscriptionKind::Pattern => {
+                self.channels.len() + self.patterns.len()
+            }
             SubscriptionKind::Shard => self.shard.len(),
         }
     }
@@ -90,7 +92,8 @@ impl Subscriber {
     /// Returns true if every subscription satisfies `test`.
     pub fn all(&self, test: impl Fn(SubscriptionKind, &[u8]) -> bool) -> bool {
         let mut names = self.names.lock();
-        let mut scopes = [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard].into_iter();
+        let mut scopes =
+            [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard].into_iter();
         scopes.all(|scope| names.for_scope(scope).iter().all(|name| test(scope, name)))
     }
 
@@ -102,11 +105,7 @@ impl Subscriber {
             return;
         }
         if limit::exceeded(limit, queued, &mut self.over_since_ms.lock(), time::now_ms) {
-            tracing::warn!(
-                client = self.outbox.client,
-                queued,
-                "disconnecting a slow subscriber"
-            );
+            tracing::warn!(client = self.outbox.client, queued, "disconnecting a slow subscriber");
             self.outbox.close_for_limit();
         }
     }

@@ -6,7 +6,7 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::outbox::Outbox;
-use super::{PubSub, SubscriptionKind, Subscription};
+use super::{PubSub, Subscription, SubscriptionKind};
 use crate::config::validated::OutputLimit;
 
 const NO_LIMIT: OutputLimit = OutputLimit { hard_bytes: 0, soft_bytes: 0, soft_s: 0 };

@@ -78,7 +78,15 @@ impl<'a> SnapshotReader<'a> {
         let newer = || Error::Lacks(format!("data in the unknown format {}", quoted(header)));
         let version = Version::from_header(header).ok_or_else(newer)?;
         let snapshot = Snapshot::default();
-        Ok(SnapshotReader { bytes, rest, version, database: Database::FIRST, deadline: NEVER, clock, snapshot })
+        Ok(SnapshotReader {
+            bytes,
+            rest,
+            version,
+            database: Database::FIRST,
+            deadline: NEVER,
+            clock,
+            snapshot,
+        })
     }
 
     /// Returns the unread bytes. In a Redis 6 append-only file, commands follow the snapshot.
@@ -175,7 +183,8 @@ impl SnapshotWriter {
 
     /// Adds a key. Databases may come in any order.
     pub fn add(&mut self, entry: &KeyEntry) {
-        let ((database, name), (kind, version)) = (Database::split(entry.key()), value::type_and_version(entry));
+        let ((database, name), (kind, version)) =
+            (Database::split(entry.key()), value::type_and_version(entry));
         if version == Version::VALKEY {
             self.only_for_valkey.get_or_insert_with(|| quoted(name));
         }

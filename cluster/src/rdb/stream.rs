@@ -11,7 +11,7 @@ use shared::limits::REQUEST_ARGS_MAX;
 use super::encoding::{RdbInput, put_length, put_string};
 use super::error::Error;
 use super::packed::{Elements, Listpack, PackedFormat};
-use crate::keyspace::value::stream::{StreamEntry, ConsumerGroup, Stream, StreamId};
+use crate::keyspace::value::stream::{ConsumerGroup, Stream, StreamEntry, StreamId};
 
 // Entry flags.
 const DELETED: i64 = 1;
@@ -130,7 +130,8 @@ fn read_entries(
 fn read_group(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<ConsumerGroup, Error> {
     const MISPLACED: Error = Error::Damaged("a pending entry does not belong to exactly one consumer");
     let last_id = read_id(input)?;
-    let entries_read = if layout >= StreamLayout::WithCounters { non_negative(input.length()?) } else { None };
+    let entries_read =
+        if layout >= StreamLayout::WithCounters { non_negative(input.length()?) } else { None };
     let (mut group, mut pending) = (ConsumerGroup::new(last_id, entries_read), BTreeMap::new());
     for _ in 0..input.length()? {
         let (id, delivered_ms) = (id_from_bytes(input.array()?), read_time(input)?.unwrap_or(0));
@@ -195,8 +196,9 @@ pub(super) fn write(stream: &Stream, out: &mut Vec<u8>) {
     let mut entries = stream.range(StreamId::MIN, StreamId::MAX);
     let (mut count, mut listpacks) = (0, Vec::new());
     while let Some(first) = entries.next() {
-        let size =
-            |entry: &StreamEntry<'_>| entry.fields.clone().map(|(name, it)| name.len() + it.len()).sum::<usize>();
+        let size = |entry: &StreamEntry<'_>| {
+            entry.fields.clone().map(|(name, it)| name.len() + it.len()).sum::<usize>()
+        };
         let (mut bytes, mut together) = (size(&first), vec![first]);
         while bytes < LISTPACK_BYTES
             && together.len() < LISTPACK_ENTRIES_MAX

@@ -47,7 +47,9 @@ const TWICE: Error = Error::Damaged("a value has a duplicate element");
 pub(super) fn type_and_version(entry: &KeyEntry) -> (u8, Version) {
     let kind = match entry.as_object() {
         None => STRING,
-        Some(Value::Hash(hash)) if has_expiring_fields(hash) => return (VALKEY_EXPIRING_HASH, Version::VALKEY),
+        Some(Value::Hash(hash)) if has_expiring_fields(hash) => {
+            return (VALKEY_EXPIRING_HASH, Version::VALKEY);
+        }
         Some(Value::Hash(_)) => HASH,
         Some(Value::List(_)) => LIST,
         Some(Value::Set(_)) => SET,
@@ -185,7 +187,9 @@ fn read_list(input: &mut RdbInput<'_>, kind: u8) -> Result<List, Error> {
         if is_plain {
             list.push(ListEnd::Right, &input.string()?);
         } else {
-            unpack(input, kind, |elements| elements.string().map(|element| list.push(ListEnd::Right, &element)))?;
+            unpack(input, kind, |elements| {
+                elements.string().map(|element| list.push(ListEnd::Right, &element))
+            })?;
         }
     }
     Ok(list)

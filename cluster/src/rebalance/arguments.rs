@@ -33,7 +33,10 @@ impl RebalanceArgs {
     ///
     /// # Errors
     /// A user-facing error message.
-    pub fn parse(words: impl Iterator<Item = String>, password: Option<String>) -> Result<RebalanceArgs, String> {
+    pub fn parse(
+        words: impl Iterator<Item = String>,
+        password: Option<String>,
+    ) -> Result<RebalanceArgs, String> {
         let mut arguments = RebalanceArgs { password, ..RebalanceArgs::default() };
         let mut words = words.peekable();
         // As in redis-cli, certificate hostnames are not verified.
@@ -102,7 +105,8 @@ mod tests {
 
     #[test]
     fn parses_valid_arguments() {
-        let read = parse_line("--cluster 127.0.0.1:7000 --add [::1]:7001 --drain a --drain b:1 --plan").unwrap();
+        let read =
+            parse_line("--cluster 127.0.0.1:7000 --add [::1]:7001 --drain a --drain b:1 --plan").unwrap();
         assert_eq!((read.node.1, &read.added[0]), (7_000, &("::1".to_owned(), 7_001)));
         assert!(read.only_plan && read.drained == ["a", "b:1"] && read.encryption.is_none());
         let read = parse_line("--cluster a:1 --tls --cacert ca.pem").unwrap();

@@ -14,18 +14,18 @@
 //! - [`auto_join`]: does all this automatically for a new node.
 
 pub mod arguments;
-mod globals;
 pub mod auto_join;
+mod globals;
 mod mover;
-pub mod plan;
 pub mod overview;
+pub mod plan;
 
 use rustidocs_runtime::time::{self, Duration, Instant};
 
 pub use self::arguments::RebalanceArgs;
 use self::mover::SlotMover;
-use self::plan::SlotMove;
 use self::overview::ClusterOverview;
+use self::plan::SlotMove;
 
 /// Timeout for all nodes to discover a new node, in milliseconds.
 const JOIN_MS: u64 = 30_000;

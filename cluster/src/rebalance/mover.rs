@@ -10,8 +10,8 @@ use shared::slot_set::SlotSet;
 use tokio::signal;
 
 use super::RebalanceArgs;
-use super::plan::SlotMove;
 use super::overview::{ClusterOverview, send_command};
+use super::plan::SlotMove;
 
 /// Slots per migration. Limits the work lost if the run is interrupted.
 const SLOTS_AT_ONCE: usize = 1_024;
@@ -35,7 +35,11 @@ pub(super) struct SlotMover<'m> {
 }
 
 impl<'m> SlotMover<'m> {
-    pub(super) fn new(arguments: &'m RebalanceArgs, survey: &'m ClusterOverview, all: usize) -> SlotMover<'m> {
+    pub(super) fn new(
+        arguments: &'m RebalanceArgs,
+        survey: &'m ClusterOverview,
+        all: usize,
+    ) -> SlotMover<'m> {
         SlotMover { arguments, survey, all, moved: 0, shown: usize::MAX }
     }
 
@@ -56,7 +60,8 @@ impl<'m> SlotMover<'m> {
                 if let Err(why) = moved {
                     self.finish_progress();
                     let from = self.source(step);
-                    let _stopped = send_command(self.arguments, &from, &["CLUSTER", "CANCELSLOTMIGRATIONS"]).await;
+                    let _stopped =
+                        send_command(self.arguments, &from, &["CLUSTER", "CANCELSLOTMIGRATIONS"]).await;
                     let why = if why.is_empty() { "stopped".to_owned() } else { why };
                     return Err(format!(
                         "{why}\n{} of {} slots have moved; run the command again to continue",
@@ -100,8 +105,7 @@ impl<'m> SlotMover<'m> {
                 }
                 Err(why) => return Err(why),
             };
-            let job =
-                all.elements().and_then(|jobs| jobs.last()).ok_or("the migration no longer exists")?;
+            let job = all.elements().and_then(|jobs| jobs.last()).ok_or("the migration no longer exists")?;
             match field(job, "state") {
                 "success" => return Ok(()),
                 state @ ("failed" | "cancelled") => {

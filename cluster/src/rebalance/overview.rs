@@ -88,7 +88,8 @@ impl ClusterOverview {
 
     /// Returns true if all primaries know each other, which is required for sending slots.
     pub async fn has_converged(&self) -> bool {
-        let names = |survey: &ClusterOverview| survey.primaries.iter().map(|primary| primary.id).collect::<Vec<_>>();
+        let names =
+            |survey: &ClusterOverview| survey.primaries.iter().map(|primary| primary.id).collect::<Vec<_>>();
         for primary in self.primaries.iter().filter(|primary| primary.reachable) {
             let asked = RebalanceArgs { node: primary.address.clone(), ..self.arguments.clone() };
             // An unresponsive node is retried later.

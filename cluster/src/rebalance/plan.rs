@@ -121,7 +121,9 @@ mod tests {
     fn drained_node_hands_off_all_slots() {
         let steps = plan(&three_primaries(), &[id(2)]).unwrap();
         assert_eq!(apply_plan(&three_primaries(), &steps), (vec![8_192, 0, 8_192], 5_462));
-        assert!(plan(&three_primaries(), &[id(1), id(2), id(3)]).unwrap_err().starts_with("no primary is left"));
+        assert!(
+            plan(&three_primaries(), &[id(1), id(2), id(3)]).unwrap_err().starts_with("no primary is left")
+        );
     }
 
     #[test]

@@ -11,7 +11,7 @@ use persistence::Store;
 use rustidocs_runtime::task::yield_now;
 use shared::slot::Slot;
 
-use super::digests::{BYTES_MAX, KEYS_MAX, DigestChunk, sum};
+use super::digests::{BYTES_MAX, DigestChunk, KEYS_MAX, sum};
 use super::frame::{RangeDigests, SlotDigest};
 use crate::keyspace::Keyspace;
 use crate::keyspace::entry::KeyEntry;

@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 use super::catch_up::{self, ScanBudget};
 use super::digests::DigestSender;
 use super::entries;
-use super::frame::{self, PrimaryFrame, HEADER_BYTES, RANGE_DIGESTS_BYTES_MAX, RangeDigests, SyncMode};
+use super::frame::{self, HEADER_BYTES, PrimaryFrame, RANGE_DIGESTS_BYTES_MAX, RangeDigests, SyncMode};
 use crate::node::Node;
 use crate::node::replicas::{Ack, FeedGuard};
 use crate::node::stats::Counter;
@@ -236,9 +236,10 @@ impl<'f> Feed<'f> {
             modes[range] = SyncMode::Partial;
         }
         self.active = modes.map(|mode| mode == SyncMode::Partial);
-        self.node
-            .stats
-            .increment(if self.active.contains(&false) { Counter::FullSyncs } else { Counter::PartialSyncs }, 1);
+        self.node.stats.increment(
+            if self.active.contains(&false) { Counter::FullSyncs } else { Counter::PartialSyncs },
+            1,
+        );
         tracing::info!(
             full = modes.iter().filter(|mode| **mode == SyncMode::Full).count(),
             "a replica requested a sync"

@@ -22,7 +22,7 @@ use crate::command::{Args, Clock};
 use crate::commit::import::Import;
 use crate::node::Node;
 use crate::node::role::{ForeignLink, LinkState, ReplicationRole};
-use crate::rdb::file::{SnapshotReader, Snapshot};
+use crate::rdb::file::{Snapshot, SnapshotReader};
 use crate::topology::PrimaryAddress;
 
 /// Heartbeat and reconnect interval.
@@ -112,7 +112,11 @@ type FullSync = ((String, u64), Snapshot);
 
 impl<'f> Follower<'f> {
     /// Connects and replicates until an error or role change.
-    async fn run_link(&mut self, source: &PrimaryAddress, roles: &mut watch::Receiver<ReplicationRole>) -> Result<(), LinkError> {
+    async fn run_link(
+        &mut self,
+        source: &PrimaryAddress,
+        roles: &mut watch::Receiver<ReplicationRole>,
+    ) -> Result<(), LinkError> {
         let (mut connection, full_sync) = tokio::select! {
             biased;
             _ = roles.changed() => return Ok(()),
@@ -151,7 +155,10 @@ impl<'f> Follower<'f> {
 
     /// Requests the missing data. For a full sync, returns the snapshot and its position. Local data is
     /// untouched until the entire snapshot is validated.
-    async fn open(&mut self, source: &PrimaryAddress) -> Result<(Connection<'f>, Option<FullSync>), LinkError> {
+    async fn open(
+        &mut self,
+        source: &PrimaryAddress,
+    ) -> Result<(Connection<'f>, Option<FullSync>), LinkError> {
         let node = self.node;
         node.replication.link.lock().state = LinkState::Connecting;
         let patience = Duration::from_secs(node.config().repl_timeout_s.max(1));
@@ -237,7 +244,9 @@ impl<'f> Follower<'f> {
                     break;
                 }
                 DecodedRequest::Inline { line, consumed } if line.is_empty() => consumed,
-                DecodedRequest::Inline { .. } => return Err(fatal_error("the primary sent an invalid command")),
+                DecodedRequest::Inline { .. } => {
+                    return Err(fatal_error("the primary sent an invalid command"));
+                }
                 DecodedRequest::Request { consumed } if words.is_empty() => consumed,
                 DecodedRequest::Request { consumed } => {
                     let args = Args::new(input, &words, &input[..consumed]);

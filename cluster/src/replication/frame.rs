@@ -265,7 +265,9 @@ impl PrimaryFrame<'_> {
                 (cut.len() == 8).then_some(())?;
                 Some(PrimaryFrame::Same { slot: Slot::new(u16::from_le_bytes(*slot))?, cut: number(cut)? })
             }
-            END => range(bytes).filter(|(_, rest)| rest.is_empty()).map(|(range, _)| PrimaryFrame::End { range }),
+            END => {
+                range(bytes).filter(|(_, rest)| rest.is_empty()).map(|(range, _)| PrimaryFrame::End { range })
+            }
             SHARD => {
                 let (epoch, rest) = bytes.split_first_chunk::<8>()?;
                 let (slots, transfers) = rest.split_first_chunk::<{ SlotSet::WIRE_BYTES }>()?;
@@ -380,7 +382,11 @@ mod tests {
         let mut modes = [SyncMode::Partial; RANGES];
         modes[3] = SyncMode::Full;
         let frames = [
-            PrimaryFrame::Plan { history: b"text", ends: std::array::from_fn(|range| range as u64 * 7), modes },
+            PrimaryFrame::Plan {
+                history: b"text",
+                ends: std::array::from_fn(|range| range as u64 * 7),
+                modes,
+            },
             PrimaryFrame::Records { range: 15, bytes: b"records" },
             PrimaryFrame::Begin { range: 0, start: u64::MAX },
             PrimaryFrame::Slot { slot, cut: 9, entries: b"" },

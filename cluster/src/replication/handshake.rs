@@ -143,7 +143,9 @@ pub(super) async fn request_sync(
     let words =
         ["REPLSYNC", &version, &port, &history, &ends, &my_id, &store_id, &term, &run].map(str::as_bytes);
     let mut input = BytesMut::new();
-    let answer = send_handshake(node, &mut stream, &mut input, &words).await.map_err(HandshakeError::classify_replsync)?;
+    let answer = send_handshake(node, &mut stream, &mut input, &words)
+        .await
+        .map_err(HandshakeError::classify_replsync)?;
     Ok((stream, input, answer.as_str().and_then(parse_sync_reply)))
 }
 

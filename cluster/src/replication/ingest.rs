@@ -15,10 +15,10 @@ use rustidocs_runtime::time;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
 use shared::slot::Slot;
 
+use super::buffered::BufferedRecords;
 use super::digests::{PendingDigests, PrimaryDigest};
 use super::entries;
 use super::frame::{FRAME_BYTES_MAX, PrimaryFrame, SyncMode};
-use super::buffered::BufferedRecords;
 use crate::command::Clock;
 use crate::keyspace::PartitionLocks;
 use crate::keyspace::globals::{self, Global};
@@ -45,9 +45,7 @@ pub enum IngestError {
     #[error("range {0} differs from the primary's: resyncing it")]
     Differs(usize),
     /// The remaining parts of a write never arrived.
-    #[error(
-        "a multi-slot write arrived incomplete: not serving reads until this replica has caught up"
-    )]
+    #[error("a multi-slot write arrived incomplete: not serving reads until this replica has caught up")]
     Torn,
 }
 
@@ -127,9 +125,7 @@ impl<'i> Ingester<'i> {
             let agreed = if mine[range] == 0 { 0 } else { agreed.map_or(0, |agreed| agreed[range]) };
             match modes[range] {
                 SyncMode::Partial if agreed != mine[range] => {
-                    return Err(IngestError::Protocol(
-                        "log data at an unexpected offset",
-                    ));
+                    return Err(IngestError::Protocol("log data at an unexpected offset"));
                 }
                 // The primary still has all the shared data. Only the sync mode differs.
                 SyncMode::Full if agreed != mine[range] && !may_replace => {
@@ -149,7 +145,8 @@ impl<'i> Ingester<'i> {
         }
         store.set_history(history)?;
         let clock = Clock::at(time::now_ms(), &node.config());
-        let ranges = modes.map(|mode| if mode == SyncMode::Partial { RangeState::Log } else { RangeState::Closed });
+        let ranges =
+            modes.map(|mode| if mode == SyncMode::Partial { RangeState::Log } else { RangeState::Closed });
         Ok(Ingester {
             node,
             store,
@@ -272,7 +269,11 @@ impl<'i> Ingester<'i> {
         Ok(())
     }
 
-    fn apply(&mut self, effects: UnappliedRecords<'_>, locking: LockScope) -> Result<AppendOutcome, IngestError> {
+    fn apply(
+        &mut self,
+        effects: UnappliedRecords<'_>,
+        locking: LockScope,
+    ) -> Result<AppendOutcome, IngestError> {
         let (node, replay, pending, ranges) = (self.node, self.replay(), &mut self.pending, &self.ranges);
         let mut together = (locking == LockScope::Together).then(|| {
             let mut partitions: Vec<_> = effects.slots().map(Slot::partition).collect();

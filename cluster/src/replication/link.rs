@@ -20,16 +20,16 @@ use tokio::task::coop::consume_budget;
 
 use super::catch_up;
 use super::foreign;
-use super::frame::{self, FRAME_BYTES_MAX, PrimaryFrame, HEADER_BYTES};
+use super::frame::{self, FRAME_BYTES_MAX, HEADER_BYTES, PrimaryFrame};
 use super::handshake::{HandshakeError, request_sync};
-use super::ingest::{Ingester, IngestError};
+use super::ingest::{IngestError, Ingester};
 use crate::engine::slots::transfer::ShardSlots;
 use crate::node::Node;
 use crate::node::replicas::Ack;
 use crate::node::role::{LinkState, ReplicationRole};
 use crate::node::stats::Counter;
 use crate::topology::nodes_conf::extensions;
-use crate::topology::{SlotMoves, PrimaryAddress, Transfers};
+use crate::topology::{PrimaryAddress, SlotMoves, Transfers};
 
 /// Initial reconnect delay, in milliseconds. Doubles up to [`BACKOFF_MS_MAX`].
 const BACKOFF_MS_MIN: u64 = 100;
@@ -101,7 +101,9 @@ pub async fn run(node: Arc<Node>) {
                 }
             }
             ReplicationRole::Replica { .. } if node.log.is_damaged() => {
-                tracing::error!("a node with damaged files cannot replicate: restart it to sync from the primary");
+                tracing::error!(
+                    "a node with damaged files cannot replicate: restart it to sync from the primary"
+                );
                 if roles.changed().await.is_err() {
                     return;
                 }
@@ -224,7 +226,11 @@ async fn open<'l>(
 
 /// Returns true if local data may be replaced even when the primary has less. In a cluster, that requires a
 /// primary elected after the one this node last synced with.
-fn can_replace_data(node: &Node, primary: Option<(NodeId, Epoch)>, said: bool) -> Result<bool, ConnectionError> {
+fn can_replace_data(
+    node: &Node,
+    primary: Option<(NodeId, Epoch)>,
+    said: bool,
+) -> Result<bool, ConnectionError> {
     match (&node.bus, primary) {
         (None, _) => Ok(said),
         (Some(bus), Some((id, term))) => bus
@@ -336,7 +342,8 @@ impl PrimaryLink<'_> {
             };
             if let Some((kind, end)) = frame {
                 let bytes = self.input.split_to(end).freeze();
-                let frame = PrimaryFrame::decode(kind, &bytes[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
+                let frame =
+                    PrimaryFrame::decode(kind, &bytes[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
                 if matches!(frame, PrimaryFrame::Generation { generation: 1.., .. }) {
                     intake.on_generation_end()?;
                 }
@@ -396,14 +403,16 @@ impl PrimaryLink<'_> {
     ) -> Result<(), ConnectionError> {
         let (mut frames, mut wanted) = (vec![(range, frame.clone())], 0);
         // The next read will detect any fatal error.
-        while self.input.len() < AHEAD_BYTES && matches!(nonblocking::read(&self.stream, &mut self.input), Ok(true))
-        {
-        }
+        while self.input.len() < AHEAD_BYTES
+            && matches!(nonblocking::read(&self.stream, &mut self.input), Ok(true))
+        {}
         loop {
             let next = frame::peek(&self.input, FRAME_BYTES_MAX).map_err(|_| ConnectionError::Protocol)?;
             let Some((kind, end)) = next else { break };
             match PrimaryFrame::decode(kind, &self.input[HEADER_BYTES..end]) {
-                Some(PrimaryFrame::Records { range, .. }) if frames.iter().all(|(other, _)| *other != range) => {
+                Some(PrimaryFrame::Records { range, .. })
+                    if frames.iter().all(|(other, _)| *other != range) =>
+                {
                     frames.push((range, self.input.split_to(end).freeze()));
                 }
                 Some(PrimaryFrame::Generation { wanted: told, .. }) => {

@@ -14,6 +14,7 @@
 //!   keyspace. `held`: buffers partially received writes.
 //! - `foreign`: the link to a Redis or Valkey primary.
 
+mod buffered;
 mod catch_up;
 pub mod digests;
 pub(crate) mod entries;
@@ -21,6 +22,5 @@ pub mod feed;
 mod foreign;
 pub mod frame;
 pub(crate) mod handshake;
-mod buffered;
 pub mod ingest;
 pub mod link;

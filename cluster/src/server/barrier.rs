@@ -163,7 +163,9 @@ impl Barrier {
                 }
                 Ok(())
             }
-            Barrier::MoveKnown { text } => wait_move_replicated(node, text, node.config().peer_timeout()).await,
+            Barrier::MoveKnown { text } => {
+                wait_move_replicated(node, text, node.config().peer_timeout()).await
+            }
         }
     }
 }

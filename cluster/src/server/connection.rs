@@ -3,11 +3,11 @@
 //! replicas. [`socket`]: the node's end of the connection. [`unix`]: clients on the Unix socket.
 //! [`script_thread`]: slow scripts.
 
+mod blocking;
+mod held_replies;
 mod script_thread;
 mod socket;
 pub(super) mod unix;
-mod held_replies;
-mod blocking;
 
 use std::future::poll_fn;
 use std::io;
@@ -25,8 +25,8 @@ use shared::limits::{
 };
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, DuplexStream, ReadBuf};
 
-use self::socket::Socket;
 use self::held_replies::HeldReplies;
+use self::socket::Socket;
 use super::access;
 use super::barrier::Barrier;
 use super::blocked::BlockedOn;
@@ -313,7 +313,11 @@ impl Connection {
         let soft = Duration::from_secs(limit.soft_s);
         let over_long = self.over_since.is_some_and(|since| since.elapsed() >= soft);
         if limit.hard_bytes > 0 && unsent > limit.hard_bytes || over_long {
-            tracing::warn!(id = self.session.client.id, unsent, "closing a client that is not reading replies");
+            tracing::warn!(
+                id = self.session.client.id,
+                unsent,
+                "closing a client that is not reading replies"
+            );
             self.node.stats.increment(Counter::OutputLimitDisconnections, 1);
             return Err(CloseReason::Gone);
         }

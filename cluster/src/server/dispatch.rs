@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use persistence::Generation;
 use rustidocs_runtime::time::Instant;
-use shared::resp::request::{RequestLimits, DecodedRequest, decode_with_limits};
+use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::resp::write;
 use shared::resp::{Protocol, inline};
 
@@ -14,7 +14,7 @@ use super::barrier::{Barrier, ReplyDependencies};
 use super::blocked::BlockedOn;
 use super::command::cluster::endpoint;
 use super::command::connection::client::redirect_to_primary;
-use super::command::{ResolvedCommand, Handler, SessionContext, table, transaction};
+use super::command::{Handler, ResolvedCommand, SessionContext, table, transaction};
 use super::monitor::{self, Caller};
 use super::pause;
 use super::prefetch::Prefetch;
@@ -23,7 +23,7 @@ use super::scripting::slow;
 use super::session::{ReplyMode, Session};
 use super::timing::CommandTiming;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, OwnedRequest, flag, stream};
+use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, flag, stream};
 use crate::commit::route::{self, ClientFlags, Route};
 use crate::commit::{self, CommandOutcome, eviction};
 use crate::config::Config;
@@ -133,7 +133,12 @@ impl<'b> RequestBatch<'b> {
     }
 
     /// Decodes and runs the request at the front of `input`.
-    pub(super) fn next(&mut self, input: &[u8], session: &mut Session, scratch: &mut Scratch) -> DispatchResult {
+    pub(super) fn next(
+        &mut self,
+        input: &[u8],
+        session: &mut Session,
+        scratch: &mut Scratch,
+    ) -> DispatchResult {
         let Scratch { output, words, prefetch_words, effects, .. } = scratch;
         let bounds = if session.authenticated {
             RequestLimits { bulk_bytes_max: self.config.bulk_bytes_max, ..RequestLimits::AUTHENTICATED }
@@ -142,7 +147,9 @@ impl<'b> RequestBatch<'b> {
         };
         let (bytes, ran) = match decode_with_limits(&bounds, input, words) {
             Ok(DecodedRequest::Incomplete { needed }) => return DispatchResult::Incomplete { needed },
-            Ok(DecodedRequest::Request { consumed }) if words.is_empty() => return DispatchResult::Ran { bytes: consumed },
+            Ok(DecodedRequest::Request { consumed }) if words.is_empty() => {
+                return DispatchResult::Ran { bytes: consumed };
+            }
             Ok(DecodedRequest::Request { consumed }) => {
                 self.last = consumed == input.len();
                 self.prefetch.before_request(&self.node.keyspace, (input, consumed), prefetch_words);
@@ -387,7 +394,8 @@ impl<'b> RequestBatch<'b> {
             tracing::warn!(id = session.client.id, "a transaction exceeded client-query-buffer-limit");
             return Ok(RequestOutcome::Close);
         }
-        transaction.database = transaction::selected_database(found, args, &self.config).or(transaction.database);
+        transaction.database =
+            transaction::selected_database(found, args, &self.config).or(transaction.database);
         transaction.queue.push((found, request));
         reply.simple("QUEUED");
         Ok(RequestOutcome::Done)
@@ -395,7 +403,11 @@ impl<'b> RequestBatch<'b> {
 
     /// Returns the deadline if a slow script blocks this request.
     #[inline]
-    fn blocked_by_script_until(&self, args: &Args<'_>, session: &Session) -> Result<Option<Instant>, CommandError> {
+    fn blocked_by_script_until(
+        &self,
+        args: &Args<'_>,
+        session: &Session,
+    ) -> Result<Option<Instant>, CommandError> {
         // An unauthenticated client gets NOAUTH immediately.
         match self.is_held_back.then(|| table::find(args.at(0))).flatten() {
             Some(found) if session.authenticated => {
@@ -407,7 +419,12 @@ impl<'b> RequestBatch<'b> {
 
     /// Returns the deadline if CLIENT PAUSE blocks this command.
     #[inline]
-    pub(super) fn paused_until(&self, found: ResolvedCommand, args: &Args<'_>, session: &Session) -> Option<Instant> {
+    pub(super) fn paused_until(
+        &self,
+        found: ResolvedCommand,
+        args: &Args<'_>,
+        session: &Session,
+    ) -> Option<Instant> {
         pause::paused_until(
             self.node,
             &self.node.clients.current_pause()?,
@@ -438,7 +455,8 @@ impl<'b> RequestBatch<'b> {
         if self.config.maxmemory == 0 || self.has_room || !spec.has(flag::DENY_OOM) {
             return Ok(());
         }
-        self.has_room = eviction::evict_until_under_limit(self.node, &self.config, effects, self.clock.now_ms);
+        self.has_room =
+            eviction::evict_until_under_limit(self.node, &self.config, effects, self.clock.now_ms);
         if self.has_room { Ok(()) } else { Err(CommandError::OutOfMemory) }
     }
 
@@ -451,11 +469,12 @@ impl<'b> RequestBatch<'b> {
         effects: &mut PendingEffects,
     ) -> Result<(ResolvedCommand, Route), CommandError> {
         let found = table::find(args.at(0)).ok_or_else(|| unknown_command_error(args))?;
-        let allowed =
-            self.route(found, args, session).and_then(|route| match self.ensure_memory(found.spec, effects) {
+        let allowed = self.route(found, args, session).and_then(|route| {
+            match self.ensure_memory(found.spec, effects) {
                 Err(error) if !stream::is_oom_exempt(args) => Err(error),
                 _ => Ok((found, route)),
-            });
+            }
+        });
         match &allowed {
             Ok((_, Route::Slot(slot)))
                 if session.forwarded.as_ref().is_some_and(|forwarded| forwarded.is_stuck(*slot)) =>
@@ -500,7 +519,8 @@ impl<'b> RequestBatch<'b> {
         if self.node.log.is_damaged() {
             self.node.log.check_damage(spec, args)?;
         }
-        if session.protocol == Protocol::Resp2 && !spec.has(flag::WHILE_SUBSCRIBED) && session.is_subscribed() {
+        if session.protocol == Protocol::Resp2 && !spec.has(flag::WHILE_SUBSCRIBED) && session.is_subscribed()
+        {
             return Err(CommandError::WhileSubscribed(spec.name));
         }
         Ok(route)

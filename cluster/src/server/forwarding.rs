@@ -9,18 +9,18 @@ use shared::slot::Slot;
 
 use super::access;
 use super::blocked::BlockedOn;
-use super::command::{ResolvedCommand, Handler, table};
-use super::dispatch::{RequestOutcome, RequestBatch};
+use super::command::{Handler, ResolvedCommand, table};
+use super::dispatch::{RequestBatch, RequestOutcome};
 use super::scripting::eval;
 use super::session::{ReplyMode, Session};
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, CommandError, CommandSpec, Reply, OwnedRequest, flag};
+use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, flag};
 use crate::commit;
 use crate::commit::route::Route;
 use crate::proxy::batch::ForwardBatch;
-use crate::proxy::forwarded_wait::ForwardedWait;
 use crate::proxy::dedicated_request::{DedicatedRequest, RequestKind};
 use crate::proxy::forwarded_session;
+use crate::proxy::forwarded_wait::ForwardedWait;
 use crate::proxy::mode::SessionMode;
 use crate::proxy::pool::RequestOrigin;
 use crate::proxy::split::{SlotRequest, Split};
@@ -88,7 +88,8 @@ impl RequestBatch<'_> {
         if cluster_down || refusal == CommandError::Loading {
             return Err(refusal);
         }
-        if session.protocol == Protocol::Resp2 && !spec.has(flag::WHILE_SUBSCRIBED) && session.is_subscribed() {
+        if session.protocol == Protocol::Resp2 && !spec.has(flag::WHILE_SUBSCRIBED) && session.is_subscribed()
+        {
             return Err(CommandError::WhileSubscribed(spec.name));
         }
         if session.transaction.is_some() && !spec.has(flag::NOT_QUEUED) {
@@ -175,8 +176,9 @@ impl RequestBatch<'_> {
         let split = Split::for_command(found.spec).ok_or(CommandError::CrossSlot)?;
         let arity = || CommandError::Arity(found.spec.name.to_owned());
         let shares = split.by_slot(args).ok_or_else(arity)?;
-        let held =
-            |share: &SlotRequest| self.forwarded.as_ref().is_some_and(|forwarded| forwarded.contains_slot(share.slot));
+        let held = |share: &SlotRequest| {
+            self.forwarded.as_ref().is_some_and(|forwarded| forwarded.contains_slot(share.slot))
+        };
         if shares.iter().any(held) {
             return Ok(RequestOutcome::Later);
         }
@@ -236,7 +238,10 @@ impl RequestBatch<'_> {
         spec: &CommandSpec,
         session: &Session,
     ) -> Result<(), CommandError> {
-        if !self.should_forward(session) || spec.name == "memory" || Slot::all().all(|slot| self.has_all_keys(slot)) {
+        if !self.should_forward(session)
+            || spec.name == "memory"
+            || Slot::all().all(|slot| self.has_all_keys(slot))
+        {
             return Ok(());
         }
         Err(CommandError::owned(format!(
@@ -269,7 +274,8 @@ impl RequestBatch<'_> {
             reply.ok();
             return Ok(RequestOutcome::Done);
         }
-        Ok(self.block_on_dedicated(RequestKind::Watch { slot, request: encode_request(args), watch }, session))
+        Ok(self
+            .block_on_dedicated(RequestKind::Watch { slot, request: encode_request(args), watch }, session))
     }
 
     /// Handles session commands that also affect other nodes. Returns `None` for other commands.
@@ -320,7 +326,11 @@ impl RequestBatch<'_> {
     }
 
     /// Forwards the entire transaction on EXEC if its slot belongs to another node.
-    fn exec(&mut self, session: &mut Session, reply: &mut Reply<'_>) -> Result<Option<RequestOutcome>, CommandError> {
+    fn exec(
+        &mut self,
+        session: &mut Session,
+        reply: &mut Reply<'_>,
+    ) -> Result<Option<RequestOutcome>, CommandError> {
         let Some(transaction) = session.transaction.as_ref().filter(|transaction| !transaction.failed) else {
             return Ok(None);
         };

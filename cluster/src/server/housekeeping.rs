@@ -68,7 +68,9 @@ async fn reload_certificates(node: Arc<Node>) {
         match renewed {
             Ok(true) => tracing::info!("reloaded the TLS certificates"),
             // The files may be mid-write. Log a repeated error only once.
-            Err(error) if trouble != now => tracing::warn!(%error, "cannot reload the TLS certificates; keeping the old ones"),
+            Err(error) if trouble != now => {
+                tracing::warn!(%error, "cannot reload the TLS certificates; keeping the old ones")
+            }
             _ => {}
         }
         trouble = now;

@@ -165,7 +165,11 @@ fn assign_to_worker(node: &Arc<Node>, stream: TcpStream, peer: SocketAddr, trans
     }
 }
 
-fn prepare_stream(node: &Node, mut stream: TcpStream, transport: Transport) -> std::io::Result<DetachedStream> {
+fn prepare_stream(
+    node: &Node,
+    mut stream: TcpStream,
+    transport: Transport,
+) -> std::io::Result<DetachedStream> {
     let keepalive_s = node.config().tcp_keepalive_s;
     stream.set_nodelay(true)?;
     if keepalive_s > 0 {

@@ -7,7 +7,7 @@
 
 use std::ops::Range;
 
-use shared::resp::request::{RequestLimits, DecodedRequest, decode_with_limits};
+use shared::resp::request::{DecodedRequest, RequestLimits, decode_with_limits};
 use shared::slot::Slot;
 
 use super::command::table;
@@ -18,7 +18,8 @@ use crate::keyspace::Keyspace;
 const GROUP: usize = 16;
 
 /// Longer requests are not prefetched, since parsing them costs more than the stall.
-const BOUNDS: RequestLimits = RequestLimits { args_max: 8, bulk_bytes_max: 16 * 1024, unauthenticated: false };
+const BOUNDS: RequestLimits =
+    RequestLimits { args_max: 8, bulk_bytes_max: 16 * 1024, unauthenticated: false };
 
 /// Prefetcher state.
 #[derive(Default)]
@@ -50,7 +51,9 @@ fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) ->
     let mut hashes: [Option<(Slot, u64)>; GROUP] = [None; GROUP];
     let (mut count, mut rest) = (0, input);
     for hash in &mut hashes {
-        let Ok(DecodedRequest::Request { consumed }) = decode_with_limits(&BOUNDS, rest, words) else { break };
+        let Ok(DecodedRequest::Request { consumed }) = decode_with_limits(&BOUNDS, rest, words) else {
+            break;
+        };
         *hash = first_key(&Args::new(rest, words, &[])).map(|key| keyspace.prefetch_line(key));
         (count, rest) = (count + 1, &rest[consumed..]);
     }

@@ -20,10 +20,10 @@ use crate::keyspace::Keyspace;
 use crate::keyspace::database::Database;
 use crate::keyspace::watch::WatchFlag;
 use crate::node::clients::ClientInfo;
-use crate::proxy::forwarded_wait::ForwardedWrites;
 use crate::proxy::dedicated_request::RemoteWatch;
 use crate::proxy::forwarded_session::ForwardedSession;
-use crate::pubsub::{SubscriptionKind, Subscription};
+use crate::proxy::forwarded_wait::ForwardedWrites;
+use crate::pubsub::{Subscription, SubscriptionKind};
 
 /// Connection state that persists between requests. Used only by the connection's task.
 pub struct Session {
@@ -200,7 +200,11 @@ impl Session {
         client.watched.store(self.watch.keys.len(), Ordering::Relaxed);
         client.resp3.store(self.protocol == Protocol::Resp3, Ordering::Relaxed);
         if let Some(subscription) = &self.subscription {
-            for (count, scope) in client.listens.iter().zip([SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard]) {
+            for (count, scope) in client.listens.iter().zip([
+                SubscriptionKind::Channel,
+                SubscriptionKind::Pattern,
+                SubscriptionKind::Shard,
+            ]) {
                 count.store(subscription.names(scope).len(), Ordering::Relaxed);
             }
         }

@@ -1,6 +1,6 @@
 //! In-process node tests, using a test-only command that panics.
 
-use rustidocs_runtime::testing::{TestDir, BlockingConnection, wait};
+use rustidocs_runtime::testing::{BlockingConnection, TestDir, wait};
 use shared::slot::Slot;
 
 use super::command::{CommandEntry, Handler};
@@ -27,7 +27,8 @@ fn panic_drops_only_the_affected_client() {
     settings.put("io-threads", &["1"]).unwrap();
     let running = RunningNode::start(settings).unwrap();
     let node = running.node();
-    let (mut fallen, mut other) = (BlockingConnection::connect(node.port), BlockingConnection::connect(node.port));
+    let (mut fallen, mut other) =
+        (BlockingConnection::connect(node.port), BlockingConnection::connect(node.port));
     assert_eq!(other.call(&["SET", "k", "v"]).as_str(), Some("OK"));
     assert_eq!(fallen.call(&["WATCH", "k"]).as_str(), Some("OK"));
     assert!(fallen.try_call(&["TEST.PANIC"]).is_none(), "its connection ends");

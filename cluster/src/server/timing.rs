@@ -77,7 +77,8 @@ impl CommandTiming {
         config: &Config,
         node: &Node,
     ) {
-        if !last && !self.is_timed_individually(found, args) && (reply_bytes as u64) < self.large_reply_bytes {
+        if !last && !self.is_timed_individually(found, args) && (reply_bytes as u64) < self.large_reply_bytes
+        {
             return;
         }
         let alone = self.calls == 1;

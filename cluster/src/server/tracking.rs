@@ -172,7 +172,12 @@ impl Tracking {
 
     /// Does the same after a command runs in a transaction, which still holds its key locks.
     #[cold]
-    pub(super) fn track_in_transaction(&self, running: &mut Transaction<'_>, spec: &CommandSpec, args: &Args<'_>) {
+    pub(super) fn track_in_transaction(
+        &self,
+        running: &mut Transaction<'_>,
+        spec: &CommandSpec,
+        args: &Args<'_>,
+    ) {
         self.for_each_read_key(spec, args, |slot, name| {
             running.partition(slot).tracked.track(slot, name, self.tracker())
         });

@@ -66,7 +66,8 @@ async fn process_claims(node: &Node, bus: &Bus, mut pending: Vec<PendingClaim>) 
         Ok(outcome) => outcome,
         Err(why) => {
             // These claims are made once `nodes.conf` is writable again.
-            let left = bus.execute(|engine, _, _| pending.iter().for_each(|claim| engine.detach_transfer(claim.id)));
+            let left =
+                bus.execute(|engine, _, _| pending.iter().for_each(|claim| engine.detach_transfer(claim.id)));
             tracing::debug!(?left, "skipping slot claims");
             pending.iter().for_each(|claim| report_failure(claim, &why));
             return Vec::new();

@@ -13,7 +13,7 @@ use shared::epoch::Epoch;
 use shared::limits::SLOTS;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::frame::{ANSWER_BYTES_MAX, TargetFrame, SourceFrame, VERSION};
+use super::frame::{ANSWER_BYTES_MAX, SourceFrame, TargetFrame, VERSION};
 use super::{node_label, wait_saved};
 use crate::bus::Bus;
 use crate::keyspace::globals;
@@ -72,7 +72,9 @@ pub(super) async fn run(node: &Arc<Node>, bus: &Arc<Bus>, job: &Arc<MigrationJob
     };
     let mut export = match prepared {
         Ok(export) => export,
-        Err(ExportError::Cancelled) => return job.set_state_with_message(MigrationState::Cancelled, String::new()),
+        Err(ExportError::Cancelled) => {
+            return job.set_state_with_message(MigrationState::Cancelled, String::new());
+        }
         Err(error) => {
             tracing::warn!(transfer = %job.id, %target, %error, "slot migration failed; keeping the slots");
             return job.set_state_with_message(MigrationState::Failed, error.to_string());
@@ -92,7 +94,10 @@ pub(super) async fn run(node: &Arc<Node>, bus: &Arc<Bus>, job: &Arc<MigrationJob
     }
     let mine = bus.read(|engine| job.slots.iter().any(|slot| engine.topology().me().slots().contains(slot)));
     if mine {
-        return job.set_state_with_message(MigrationState::Failed, "the target never claimed the slots; keeping them".to_owned());
+        return job.set_state_with_message(
+            MigrationState::Failed,
+            "the target never claimed the slots; keeping them".to_owned(),
+        );
     }
     let (took_ms, paused_ms) = (began.elapsed().as_millis(), paused.elapsed().as_millis());
     tracing::info!(transfer = %job.id, %target, took_ms, paused_ms, "the slots have moved");
@@ -112,7 +117,11 @@ async fn wait_for_outcome(node: &Node, bus: &Bus, job: &MigrationJob) {
 }
 
 /// Sends data until the target is close enough for the handover.
-async fn prepare<'e>(node: &'e Arc<Node>, bus: &Bus, job: &'e MigrationJob) -> Result<Export<'e>, ExportError> {
+async fn prepare<'e>(
+    node: &'e Arc<Node>,
+    bus: &Bus,
+    job: &'e MigrationJob,
+) -> Result<Export<'e>, ExportError> {
     let not_now = |error: crate::engine::admin::ClusterAdminError| ExportError::NotNow(error.to_string());
     let Some(store) = node.log.store() else {
         return Err(ExportError::NotNow("slot migration requires the log: appendonly must be yes".into()));
@@ -300,9 +309,9 @@ impl Export<'_> {
         SourceFrame::Take { epoch }.encode(&mut self.output);
         self.write().await?;
         match self.read_response(deadline).await? {
-            TargetFrame::Taken { epoch } => {
-                bus.execute(|engine, _, _| engine.handle_transfer_completed(job.id, job.target, epoch)).map_err(ExportError::NotNow)
-            }
+            TargetFrame::Taken { epoch } => bus
+                .execute(|engine, _, _| engine.handle_transfer_completed(job.id, job.target, epoch))
+                .map_err(ExportError::NotNow),
             _ => Err(ExportError::Protocol),
         }
     }

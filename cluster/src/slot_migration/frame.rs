@@ -186,8 +186,11 @@ mod tests {
             frame.encode(&mut bytes);
             assert_eq!(SourceFrame::decode(bytes[0], &bytes[HEADER_BYTES..]), Some(frame));
         }
-        let answers =
-            [TargetFrame::Ack, TargetFrame::Taken { epoch: Epoch(9) }, TargetFrame::Refused { why: "no".to_owned() }];
+        let answers = [
+            TargetFrame::Ack,
+            TargetFrame::Taken { epoch: Epoch(9) },
+            TargetFrame::Refused { why: "no".to_owned() },
+        ];
         for answer in answers {
             let mut bytes = Vec::new();
             answer.encode(&mut bytes);

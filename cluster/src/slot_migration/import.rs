@@ -14,8 +14,8 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::frame::{TargetFrame, SourceFrame};
-use super::{wait_until_purged, purge_slots, wait_saved};
+use super::frame::{SourceFrame, TargetFrame};
+use super::{purge_slots, wait_saved, wait_until_purged};
 use crate::bus::Bus;
 use crate::command::Clock;
 use crate::command::pending_effects::PendingEffects;
@@ -24,7 +24,7 @@ use crate::config::notify::Classes;
 use crate::keyspace::PartitionLocks;
 use crate::log::replay::{KeyspaceReplay, write_restore_effect};
 use crate::node::Node;
-use crate::node::migration_job::{MigrationJob, MigrationDirection, MigrationState};
+use crate::node::migration_job::{MigrationDirection, MigrationJob, MigrationState};
 use crate::replication::entries;
 use crate::replication::frame::{self, FRAME_BYTES_MAX, HEADER_BYTES};
 use crate::topology::TransferId;
@@ -76,7 +76,13 @@ pub async fn serve(
     offer: Offer,
 ) -> Result<(), ImportError> {
     let Some(bus) = node.bus.clone() else { return Ok(()) };
-    let job = Arc::new(MigrationJob::new(offer.id, MigrationDirection::Import, offer.slots, offer.source, bus.my_id()));
+    let job = Arc::new(MigrationJob::new(
+        offer.id,
+        MigrationDirection::Import,
+        offer.slots,
+        offer.source,
+        bus.my_id(),
+    ));
     let mut import = Import {
         node,
         bus: &bus,
@@ -153,8 +159,7 @@ impl<'i> Import<'i> {
     async fn begin(&mut self) -> Result<ImportGuard<'i>, ImportError> {
         let (node, job) = (self.node, self.job);
         let waited = timeout(self.repl_timeout, wait_until_purged(node, &job.slots)).await;
-        waited
-            .map_err(|_| ImportError::NotNow("old data in the slots is still being removed".into()))?;
+        waited.map_err(|_| ImportError::NotNow("old data in the slots is still being removed".into()))?;
         if let Some(slot) = node.slot_migrations.first_overlap(&job.slots) {
             return Err(ImportError::NotNow(format!("slot {slot} is part of another migration")));
         }
@@ -232,7 +237,8 @@ impl<'i> Import<'i> {
         self.append(slot, &payload)?;
         let replay = self.replay();
         for entry in entries::parse_entries(entries).flatten() {
-            let restored = replay.restore_entry(entry).map_err(|_| ImportError::Protocol("an invalid entry"))?;
+            let restored =
+                replay.restore_entry(entry).map_err(|_| ImportError::Protocol("an invalid entry"))?;
             partition.insert(slot, restored);
         }
         Ok(())
@@ -285,7 +291,9 @@ impl<'i> Import<'i> {
         if self.job.is_cancelled() {
             return Err(ImportError::NotNow("FLUSHALL removed the imported data".into()));
         }
-        let taken = self.bus.execute(|engine, _, _| engine.accept_slots(job.id, job.source, job.slots.clone(), given));
+        let taken = self
+            .bus
+            .execute(|engine, _, _| engine.accept_slots(job.id, job.source, job.slots.clone(), given));
         taken.map_err(ImportError::NotNow)?.map_err(|refused| ImportError::NotNow(refused.to_string()))?;
         // The slots are now committed to this shard. If this task fails, the shard's primary completes the
         // transfer.

@@ -97,7 +97,8 @@ pub async fn complete_transfers(node: Arc<Node>) {
         time::sleep(Duration::from_millis(LOOK_MS)).await;
         for id in bus.read(|engine| engine.unfinished_transfers()) {
             let timeout = node.config().peer_timeout();
-            let (known, saved) = tokio::join!(wait_moves_persisted(&node, timeout), wait_saved(&node, timeout));
+            let (known, saved) =
+                tokio::join!(wait_moves_persisted(&node, timeout), wait_saved(&node, timeout));
             let completed = match known.and(saved) {
                 Ok(()) => bus.execute(|engine, _, _| {
                     // Query an old owner that has not responded yet.

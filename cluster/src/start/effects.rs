@@ -47,7 +47,8 @@ impl BusHost for Node {
             Effect::WaitFor(copies) => self.replication.feeds.set_required_copies(copies),
             Effect::Follow => {
                 let primary = topology.my_primary().and_then(|member| member.address);
-                let source = primary.map_or(PrimaryAddress { host: String::new(), port: 0 }, PrimaryAddress::at);
+                let source =
+                    primary.map_or(PrimaryAddress { host: String::new(), port: 0 }, PrimaryAddress::at);
                 self.replication.follow(&self.keyspace, source);
                 // Clients waiting for this node to accept writes are redirected to the new primary.
                 self.clients.unpause();

@@ -105,8 +105,10 @@ impl RunningNode {
     /// [`NodeError`] if a setting or certificate is invalid, Redis files cannot be imported, or a port, file,
     /// thread, the log or the cluster bus cannot be set up.
     pub fn start(settings: RawSettings) -> Result<RunningNode, NodeError> {
-        let config = Config::from_settings(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
-        let users = Users::new(&access::requirements::CATALOG, &settings, &config).map_err(NodeError::Users)?;
+        let config =
+            Config::from_settings(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
+        let users =
+            Users::new(&access::requirements::CATALOG, &settings, &config).map_err(NodeError::Users)?;
         fs::create_dir_all(&config.dir)
             .map_err(|source| NodeError::File { path: config.dir.clone(), source })?;
         let workers = Workers::start(config.workers).map_err(NodeError::Worker)?;
@@ -305,7 +307,9 @@ fn join(
         let _runtime = apart.enter();
         match listener::bind(config, bus::port(config, second)) {
             Ok((more, _)) => listeners.extend(more),
-            Err(error) => tracing::warn!(%error, "nodes that knew this one before `tls-cluster` was enabled may be unable to reach it"),
+            Err(error) => {
+                tracing::warn!(%error, "nodes that knew this one before `tls-cluster` was enabled may be unable to reach it")
+            }
         }
     }
     apart.spawn(bus::driver::run(Arc::clone(&bus), listeners));

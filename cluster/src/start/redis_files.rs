@@ -21,7 +21,7 @@ use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
 use crate::log::damage;
 use crate::node::Node;
-use crate::rdb::file::{self, SnapshotReader, Snapshot, quoted};
+use crate::rdb::file::{self, Snapshot, SnapshotReader, quoted};
 
 /// Extensions of the files Redis 7 keeps in `appenddirname`. No store file uses them.
 const ENDINGS: [&str; 3] = ["manifest", "aof", "rdb"];
@@ -64,7 +64,8 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let store = node.log.store();
     let was_interrupted = store.is_some() && fs::metadata(&importing).is_ok();
     let Some(first) = files.first() else {
-        let why = "an import was interrupted, and its files are gone. Put them back, or remove this directory";
+        let why =
+            "an import was interrupted, and its files are gone. Put them back, or remove this directory";
         return if was_interrupted { Err(error_for(&folder)(why)) } else { Ok(()) };
     };
     let lines =
@@ -93,13 +94,13 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
         let known: BTreeSet<_> = known.lines().collect();
         let Some(new) = lines.iter().position(|line| !known.contains(&**line)) else { return Ok(()) };
         if !node.keyspace.is_empty() || node.log.is_damaged() {
-            let why =
-                "this node already has data. Move the file elsewhere, or import it into a node with a \
+            let why = "this node already has data. Move the file elsewhere, or import it into a node with a \
                  different dir";
             return Err(error_for(&files[new])(why));
         }
     }
-    let durably = |done: io::Result<()>| done.and_then(|()| fs::sync_dir(&folder)).map_err(error_for(&importing));
+    let durably =
+        |done: io::Result<()>| done.and_then(|()| fs::sync_dir(&folder)).map_err(error_for(&importing));
     let on_disk = || store.wait_durable_blocking(store.generation()).map_err(error_for(&folder));
     let forget = || Import::new(node).begin(&Snapshot::default()).map_err(error_for(&folder));
     if was_interrupted {
@@ -162,7 +163,9 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
         };
         if !run_commands(&mut import, commands).map_err(error_for(path))? {
             if !config.load_truncated || index + 1 < files.len() {
-                return Err(error_for(path)("it ends inside a command or a transaction: see aof-load-truncated"));
+                return Err(error_for(path)(
+                    "it ends inside a command or a transaction: see aof-load-truncated",
+                ));
             }
             tracing::warn!(file = %path.display(), "skipping the last command or transaction because it is incomplete");
         }

@@ -89,7 +89,7 @@ impl Topology {
 mod tests {
     use super::*;
     use crate::topology::tests::{id, three_nodes};
-    use crate::topology::{TransferRole, Transfer, TransferId};
+    use crate::topology::{Transfer, TransferId, TransferRole};
     use shared::slot::Slot;
 
     fn slots(numbers: &[u16]) -> SlotSet {
@@ -134,8 +134,12 @@ mod tests {
         let slot = Slot::new(9).unwrap();
         topology.assign(slot, id(1));
         topology.me_mut().config_epoch = Epoch(7);
-        let transfer =
-            Transfer { side: TransferRole::Giving, shard: ShardId(id(2)), epoch: Epoch(7), slots: slots(&[9]) };
+        let transfer = Transfer {
+            side: TransferRole::Giving,
+            shard: ShardId(id(2)),
+            epoch: Epoch(7),
+            slots: slots(&[9]),
+        };
         topology.transfers.insert(TransferId(id(5)), transfer);
         assert!(!topology.claim(id(3), Epoch(6), &slots(&[9])).changed, "an old owner that comes back");
         assert_eq!(topology.claim(id(2), Epoch(6), &slots(&[9])).lost, slots(&[9]));

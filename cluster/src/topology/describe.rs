@@ -1,7 +1,7 @@
 //! The one-line node format shared by `CLUSTER NODES` and `nodes.conf` (Redis's `clusterGenNodeDescription`).
 
 use super::transfer::describe_slots;
-use super::{Health, Member, Moment, JoinStage, Topology};
+use super::{Health, JoinStage, Member, Moment, Topology};
 
 /// Converts the node's clock readings to Unix milliseconds for display.
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +48,8 @@ pub fn node(topology: &Topology, member: &Member, clock: WallClock, encrypted: b
 
 fn line(topology: &Topology, member: &Member, clock: WallClock, fields: &str, encrypted: bool) -> String {
     let me = member.id == topology.my_id();
-    let address = member.address.map_or_else(|| ":0@0".to_owned(), |a| a.for_transport(encrypted).to_string());
+    let address =
+        member.address.map_or_else(|| ":0@0".to_owned(), |a| a.for_transport(encrypted).to_string());
     let linked = if me || member.contact.open_link().is_some() { "connected" } else { "disconnected" };
     let hostname = match member.hostname.get() {
         Some(name) => format!(",{name}"),

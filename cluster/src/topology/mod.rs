@@ -37,12 +37,12 @@ use shared::slot_set::SlotSet;
 pub use address::{Address, Hostname};
 pub use claim::ClaimOutcome;
 pub use contact::{Contact, OutboundLink, RunId};
-pub use member::{Health, Member, JoinStage};
+pub use member::{Health, JoinStage, Member};
 pub use moment::Moment;
 pub use moves::SlotMoves;
 pub use shard::{CopyId, InSyncSet, PrimaryState, Shard, ShardId, Terms};
 pub use source::PrimaryAddress;
-pub use transfer::{TransferRole, Transfer, TransferId, Transfers};
+pub use transfer::{Transfer, TransferId, TransferRole, Transfers};
 
 /// One node's view of the cluster. That node is always a member.
 #[derive(Debug, Clone)]

@@ -83,7 +83,10 @@ impl Owners {
         match self.0.owners[slot.index()] {
             NOBODY => SlotOwner::Unknown,
             MINE => SlotOwner::Me,
-            place => self.0.client_address(&self.0.addresses[usize::from(place)]).map_or(SlotOwner::Unknown, SlotOwner::At),
+            place => self
+                .0
+                .client_address(&self.0.addresses[usize::from(place)])
+                .map_or(SlotOwner::Unknown, SlotOwner::At),
         }
     }
 
@@ -281,7 +284,8 @@ impl ClusterView {
             moving.insert(*slot, Ownership::Importing { from });
         }
         if topology.me().primary.is_none() {
-            for slot in topology.outgoing_slots().iter().filter(|slot| topology.me().slots().contains(*slot)) {
+            for slot in topology.outgoing_slots().iter().filter(|slot| topology.me().slots().contains(*slot))
+            {
                 served.remove(slot);
                 moving.insert(slot, Ownership::InTransfer);
             }
@@ -349,7 +353,10 @@ mod tests {
         assert_eq!(view.owner(slot(65)), Ownership::Unassigned);
         let owners = view.owners();
         let second = address(2).client().unwrap();
-        assert_eq!([63, 64, 65].map(|n| owners.of(slot(n))), [SlotOwner::Me, SlotOwner::At(second), SlotOwner::Unknown]);
+        assert_eq!(
+            [63, 64, 65].map(|n| owners.of(slot(n))),
+            [SlotOwner::Me, SlotOwner::At(second), SlotOwner::Unknown]
+        );
         assert!(owners.is_owner(second) && !owners.is_owner(address(3).client().unwrap()));
         assert!(view.has_node(id(3)) && !view.has_node(id(4)));
     }

@@ -10,16 +10,16 @@ use relm4::{Sender, adw, gtk};
 use rustidocs_document::users::Access;
 use serde_json::{Value, json};
 
-use super::dialogs::run_after_prompt;
+use super::prompts::run_after_prompt;
 use super::{App, AppMsg};
 use crate::command_line::{self, Defaults, DesktopArgs};
 use crate::i18n::tr;
 use crate::session::logins::Logins;
-use crate::session::startup_cache::StartupCache;
 use crate::session::notice::to_sentence;
+use crate::session::startup_cache::StartupCache;
 use crate::session::url::PageAddress;
 use crate::session::{Api, DirectoryError, ServerAddress, SessionHandle, SessionSettings};
-use crate::ui::panel::{PanelResult, Panel, Rows, row};
+use crate::ui::panel::{Panel, PanelResult, Rows, row};
 use crate::ui::{dialogs, members};
 
 /// How the app was launched. Reused when connecting to another server.
@@ -46,7 +46,8 @@ impl App {
                     state: self.start.state.clone(),
                 };
                 Ok((
-                    SessionHandle::start(settings, move || wake.emit(())).map_err(|error| error.to_string())?,
+                    SessionHandle::start(settings, move || wake.emit(()))
+                        .map_err(|error| error.to_string())?,
                     options,
                 ))
             });
@@ -75,7 +76,8 @@ impl App {
                 to.emit(AppMsg::SignIn(link.clone(), false));
             }
             // An address without a token must not replace the session.
-            let is_same = |known: &PageAddress| known.is_same_server(&link) && known.document == link.document;
+            let is_same =
+                |known: &PageAddress| known.is_same_server(&link) && known.document == link.document;
             link.token = link.token.clone().or_else(|| logins.all().into_iter().find(is_same)?.token);
             logins.save(&link).map_err(|error| {
                 DirectoryError::Refused(tr!("Couldn’t save your sign-in details: {error}.", error))
@@ -114,8 +116,10 @@ pub(super) fn open(
     let field = adw::EntryRow::builder().title(tr("Link")).build();
     form.add(&field);
     page.add(&form);
-    let (known, here) =
-        (Rows::add_to(&page, tr("Saved servers")), server.base_url().and_then(|root| PageAddress::read(&root)));
+    let (known, here) = (
+        Rows::add_to(&page, tr("Saved servers")),
+        server.base_url().and_then(|root| PageAddress::read(&root)),
+    );
     let panel = Panel::open(
         around,
         tr("Server and account"),
@@ -127,7 +131,7 @@ pub(super) fn open(
     let sign_in = panel.button(tr("Sign in"), tr("Sign in"), async move |panel| {
         let link = link.upgrade().and_then(|link| PageAddress::read(link.text().trim()));
         panel.open_link(
-            link.ok_or(DirectoryError::Refused(tr("Links must start with http:// or https://.").to_owned()))?
+            link.ok_or(DirectoryError::Refused(tr("Links must start with http:// or https://.").to_owned()))?,
         )
     });
     sign_in.add_css_class("suggested-action");
@@ -140,13 +144,19 @@ pub(super) fn open(
             &server,
             &document,
             [panel
-                .button(tr("Open"), &tr!("Open {server}", server), async move |panel| panel.open_link(link.clone()))
+                .button(tr("Open"), &tr!("Open {server}", server), async move |panel| {
+                    panel.open_link(link.clone())
+                })
                 .upcast()],
         )
     }));
     let sign_out = panel.button(tr("Sign out"), tr("Sign out"), async |panel| panel.sign_out().await);
     sign_out.set_visible(server.has_token());
-    panel.parts.own.set([row(&server.base_url().unwrap_or_else(|| server.to_string()), "", [sign_out.upcast()])]);
+    panel.parts.own.set([row(
+        &server.base_url().unwrap_or_else(|| server.to_string()),
+        "",
+        [sign_out.upcast()],
+    )]);
     // There is nothing more to show to non-members.
     panel.run(async |panel| {
         if let Ok(Access { member: Some(id), name, .. }) = panel.api.get("/access").await {

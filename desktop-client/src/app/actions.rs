@@ -7,7 +7,7 @@ use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
 
-use super::dialogs::{ServiceDialog, DocumentAction};
+use super::prompts::{DocumentAction, ServiceDialog};
 use super::{App, AppMsg};
 use crate::page::PageInput;
 

@@ -8,8 +8,10 @@ use adw::prelude::*;
 use bytes::Bytes;
 use gtk::gio;
 use relm4::{ComponentController, ComponentSender, adw, gtk};
-use rustidocs_files::text::{self, ENCODINGS, CsvDialect};
-use rustidocs_files::{self as file, FileError, Format, ImportedSpreadsheet, Losses, ImportOptions, process, prose};
+use rustidocs_files::text::{self, CsvDialect, ENCODINGS};
+use rustidocs_files::{
+    self as file, FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, process, prose,
+};
 use rustidocs_runtime::fs;
 use rustidocs_sheet::Locale;
 
@@ -115,7 +117,9 @@ async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<I
     let bytes = in_background(move || fs::read(&path)).await?.map_err(|error| error.to_string())?;
     let mut options = ImportOptions { locale: locale_name(|name| std::env::var(name).ok()), text: None };
     if file::extensions::DELIMITED.contains(&ending.as_str()) {
-        let Some(form) = prompt_import_options(window, &name, &bytes, &options.locale).await? else { return Ok(None) };
+        let Some(form) = prompt_import_options(window, &name, &bytes, &options.locale).await? else {
+            return Ok(None);
+        };
         options.text = Some(form);
     }
     let imported = in_background(move || process::read(&bytes, &options, random_client())).await?;

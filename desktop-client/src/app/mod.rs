@@ -4,7 +4,7 @@
 //!
 //! - [`window`]: the widgets.
 //! - [`actions`]: menu and shortcut actions. [`files`], [`text_files`]: opening, saving and printing.
-//! - [`dialogs`]: document and team dialogs. [`account`]: the server, and signing in.
+//! - [`prompts`]: document and team dialogs. [`account`]: the server, and signing in.
 //! - [`type_ahead`]: keystrokes buffered for the page. [`resume`]: state restored on the next launch.
 //! - [`comments`]: connects the comments panel to the server and the page.
 
@@ -22,14 +22,14 @@ use shared::names::DocumentId;
 use crate::command_line::AppOptions;
 use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
-use crate::session::startup_cache::{LastDocument, StartupCache};
 use crate::session::replica::{BrokenReplica, SheetReplica, TextReplica};
+use crate::session::startup_cache::{LastDocument, StartupCache};
 use crate::session::status::ConnectionStatus;
 use crate::session::status::DocumentStatus;
 use crate::session::url::PageAddress;
 use crate::session::{
-    EventBatch, DirectoryError, DirectoryRequest, DocumentHandle, DocumentEvents, Collaborator, ServerAddress, SessionHandle, SessionSettings,
-    ListFilter, colors,
+    Collaborator, DirectoryError, DirectoryRequest, DocumentEvents, DocumentHandle, EventBatch, ListFilter,
+    ServerAddress, SessionHandle, SessionSettings, colors,
 };
 use crate::sheet::page::{SheetInit, SheetPage};
 use crate::text::{TextInit, TextPage};
@@ -37,17 +37,17 @@ use crate::ui::dialogs;
 
 mod account;
 mod actions;
-mod dialogs;
 mod comments;
 mod files;
+mod prompts;
 mod resume;
 mod text_files;
 mod type_ahead;
 mod window;
 
 pub use account::LaunchContext;
-pub use dialogs::{ServiceDialog, DocumentAction};
 use files::ImportedDocument;
+pub use prompts::{DocumentAction, ServiceDialog};
 use window::MainWindow;
 
 /// The application id, for the session bus and the desktop.

@@ -6,7 +6,7 @@ use relm4::prelude::*;
 
 use super::{App, Page};
 use crate::session::startup_cache::LastDocument;
-use crate::text::preferences::{store, load};
+use crate::text::preferences::{load, store};
 
 /// Keys under which the window size is stored.
 const WIDTH: &str = "window-width";

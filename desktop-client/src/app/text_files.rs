@@ -22,7 +22,7 @@ use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
 
 use super::AppMsg;
-use super::files::{confirm_losses, choose_file, in_background, error_message, show_message};
+use super::files::{choose_file, confirm_losses, error_message, in_background, show_message};
 use crate::convert::locale_name;
 use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
@@ -62,7 +62,8 @@ pub(super) async fn open(
             .map_err(|_| tr("The server sent an invalid response.").to_owned())
     };
     let mut made = send(&format!("{address}&lossless=1")).await?;
-    if made.id.is_none() && confirm_losses(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
+    if made.id.is_none()
+        && confirm_losses(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
     {
         made = send(&address).await?;
     }
@@ -193,7 +194,9 @@ async fn fetch_embeds(
             },
             Embed::Range { .. } => api.get(&shown).await.map(EmbedContent::Cells),
             Embed::Chart { .. } => match api.bytes(Method::GET, &shown, Body::Empty).await {
-                Ok(svg) => Ok(EmbedContent::Picture(in_background(move || render_png(&svg)).await?.unwrap_or_default())),
+                Ok(svg) => Ok(EmbedContent::Picture(
+                    in_background(move || render_png(&svg)).await?.unwrap_or_default(),
+                )),
                 Err(error) => Err(error),
             },
         };

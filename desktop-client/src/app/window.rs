@@ -15,13 +15,13 @@ use super::{App, AppMsg};
 use crate::i18n::tr;
 use crate::session::collaborator::Peer;
 use crate::session::status::DocumentStatus;
-use crate::session::{Listing, Collaborator};
-use crate::ui::banner::Banner;
-use crate::ui::comments::Comments;
+use crate::session::{Collaborator, Listing};
 use crate::ui::accessible::{icon_button, menu_button, named};
 use crate::ui::adaptive::show_if_fits;
-use crate::ui::other_roots::OtherRootsBanner;
+use crate::ui::banner::Banner;
 use crate::ui::collaborators::Collaborators;
+use crate::ui::comments::Comments;
+use crate::ui::other_roots::OtherRootsBanner;
 use crate::ui::sidebar::Sidebar;
 use crate::ui::status_bar::StatusBar;
 use crate::ui::{empty, style};
@@ -264,7 +264,11 @@ impl MainWindow {
         self.banner.set_icon(if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" });
         self.banner.set_message(status.banner().as_deref());
         self.other_roots.set_removable(status.access.role == AccessRole::Admin);
-        let actions = [("history", AccessRole::Write), ("rename-open", AccessRole::Write), ("delete-open", AccessRole::Admin)];
+        let actions = [
+            ("history", AccessRole::Write),
+            ("rename-open", AccessRole::Write),
+            ("delete-open", AccessRole::Admin),
+        ];
         for (action, needed) in actions {
             self.enable(action, status.access.role >= needed);
         }

@@ -86,7 +86,8 @@ impl Api {
     pub async fn bytes(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         let unsent = |error: SendError| DirectoryError::Unavailable(error.to_string());
         let (answer, answered) = oneshot::channel();
-        send(&self.0, SessionCommand::Call(ApiCall { method, path: path.to_owned(), body, answer })).map_err(unsent)?;
+        send(&self.0, SessionCommand::Call(ApiCall { method, path: path.to_owned(), body, answer }))
+            .map_err(unsent)?;
         answered.await.map_err(|_| unsent(SendError::Ended))?
     }
 

@@ -1,6 +1,6 @@
 //! The users in a document: name, color, caret.
 
-pub use rustidocs_document::users::collaborator::{NAME_CHARS_MAX, PALETTE, Collaborator, is_color};
+pub use rustidocs_document::users::collaborator::{Collaborator, NAME_CHARS_MAX, PALETTE, is_color};
 use serde::{Deserialize, Serialize};
 
 /// A user's caret or selection: Yjs relative positions as JSON, as in other Yjs editors.

@@ -3,7 +3,7 @@
 use rustidocs_document::users::colors;
 use shared::protocol::state_vector::ClientId;
 
-use super::collaborator::{Peer, Collaborator};
+use super::collaborator::{Collaborator, Peer};
 
 /// Assigns distinct colors to these peers and the local user. Returns the local user.
 pub fn assign_colors(client: ClientId, own: &Collaborator, peers: &mut [Peer]) -> Collaborator {

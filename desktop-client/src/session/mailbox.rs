@@ -15,10 +15,10 @@ use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use tokio::sync::Notify;
 
-use super::directory::{DirectoryError, Listing, ListFilter};
+use super::collaborator::Peer;
+use super::directory::{DirectoryError, ListFilter, Listing};
 use super::limits::{BATCH_UPDATES_MAX, BATCH_WAIT};
 use super::notice::UserNotice;
-use super::collaborator::Peer;
 use super::status::DocumentStatus;
 
 /// Maximum number of queued notices. More would tell the user nothing new.

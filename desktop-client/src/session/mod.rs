@@ -34,6 +34,7 @@ use tokio::sync::mpsc::error::TrySendError;
 pub mod api;
 pub mod backoff;
 pub mod changes;
+pub mod collaborator;
 pub mod colors;
 pub mod comments;
 pub mod connect;
@@ -43,17 +44,16 @@ pub mod journal;
 pub mod limits;
 pub mod logins;
 pub mod mailbox;
-pub mod startup_cache;
 pub mod notice;
 pub mod outgoing;
 pub mod pending;
-pub mod collaborator;
 mod prefetch;
 pub mod presence;
 pub mod replica;
 pub mod room;
 pub mod saving;
 pub mod server;
+pub mod startup_cache;
 pub mod status;
 #[cfg(test)]
 pub mod testing;
@@ -61,14 +61,14 @@ pub mod url;
 mod worker;
 
 pub use api::{Api, Body};
+pub use collaborator::Collaborator;
 use directory::Directory;
-pub use directory::{DirectoryError, DirectoryRequest, DocumentEntry, Listing, ListFilter};
+pub use directory::{DirectoryError, DirectoryRequest, DocumentEntry, ListFilter, Listing};
 use journal::StateDir;
 use limits::EDIT_QUEUE_MAX;
 use mailbox::Mailbox;
-pub use mailbox::{EventBatch, DocumentEvents, OpeningId};
-pub use collaborator::Collaborator;
-use room::driver::{RoomOptions, RoomCommand, RoomContext, random_client};
+pub use mailbox::{DocumentEvents, EventBatch, OpeningId};
+use room::driver::{RoomCommand, RoomContext, RoomOptions, random_client};
 pub use server::ServerAddress;
 use worker::{SessionCommand, Worker};
 
@@ -125,7 +125,10 @@ impl SessionHandle {
     /// # Errors
     ///
     /// The thread or its runtime cannot start.
-    pub fn start(settings: SessionSettings, window: impl Fn() + Send + 'static) -> std::io::Result<SessionHandle> {
+    pub fn start(
+        settings: SessionSettings,
+        window: impl Fn() + Send + 'static,
+    ) -> std::io::Result<SessionHandle> {
         let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
         let mailbox = Mailbox::new();
         let context = RoomContext {

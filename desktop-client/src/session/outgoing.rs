@@ -21,7 +21,12 @@ pub struct OutgoingEdits {
 impl OutgoingEdits {
     /// An empty queue for this document.
     pub fn new(handle: DocumentHandle) -> OutgoingEdits {
-        OutgoingEdits { handle, held: RefCell::default(), ended: Cell::new(false), is_batching: Cell::new(false) }
+        OutgoingEdits {
+            handle,
+            held: RefCell::default(),
+            ended: Cell::new(false),
+            is_batching: Cell::new(false),
+        }
     }
 
     /// The document handle.

@@ -16,7 +16,8 @@ use super::url::path_segment;
 use super::{Body, DirectoryError, DocumentEntry, ListFilter};
 
 /// The views whose documents are downloaded, each with its document limit.
-const VIEWS: [(DocumentListView, usize); 2] = [(DocumentListView::Starred, 100), (DocumentListView::Recent, 20)];
+const VIEWS: [(DocumentListView, usize); 2] =
+    [(DocumentListView::Starred, 100), (DocumentListView::Recent, 20)];
 
 /// The minimum time between two passes. The list changes with every save.
 const PASS_INTERVAL: Duration = Duration::from_secs(10);

@@ -4,8 +4,8 @@ use serde_json::{Map, Value, json};
 use shared::protocol::Awareness;
 use shared::protocol::state_vector::ClientId;
 
+use super::collaborator::{Caret, Collaborator, Peer};
 use super::limits::{CARET_WAIT, PEERS_MAX};
-use super::collaborator::{Caret, Peer, Collaborator};
 
 /// The awareness field for name and color, also used by other Yjs editors such as y-codemirror.
 const USER: &str = "user";

@@ -70,7 +70,9 @@ impl ServerAddress {
     pub fn with_token(mut self, text: String) -> Result<ServerAddress, ServerAddressError> {
         match &mut self {
             ServerAddress::Service { token, .. } if is_token(&text) => *token = Some(Token(text)),
-            ServerAddress::Service { .. } | ServerAddress::Cluster { .. } => return Err(ServerAddressError::Token),
+            ServerAddress::Service { .. } | ServerAddress::Cluster { .. } => {
+                return Err(ServerAddressError::Token);
+            }
         }
         Ok(self)
     }
@@ -85,14 +87,17 @@ impl ServerAddress {
                 encryption.authorities.get_or_insert_with(|| path.to_owned());
             }
             ServerAddress::Cluster { url, .. } if url.starts_with("rediss://") => {
-                let unfit = || ServerAddressError::Encryption(format!("{} is not valid UTF-8", path.display()));
+                let unfit =
+                    || ServerAddressError::Encryption(format!("{} is not valid UTF-8", path.display()));
                 let path = path.to_str().ok_or_else(unfit)?;
                 if !url.contains("ssl_ca_certs=") {
                     let sign = if url.contains('?') { '&' } else { '?' };
                     url.push_str(&format!("{sign}ssl_ca_certs={}", path_segment(path)));
                 }
             }
-            ServerAddress::Service { .. } | ServerAddress::Cluster { .. } => return Err(ServerAddressError::NotEncrypted),
+            ServerAddress::Service { .. } | ServerAddress::Cluster { .. } => {
+                return Err(ServerAddressError::NotEncrypted);
+            }
         }
         Ok(self)
     }
@@ -183,7 +188,9 @@ impl fmt::Display for ServerAddress {
                 write!(f, "ws://{authority}{prefix}")
             }
             ServerAddress::Service { authority, prefix, .. } => write!(f, "wss://{authority}{prefix}"),
-            ServerAddress::Cluster { url, seeds } if url.starts_with("rediss") => write!(f, "rediss://{seeds}"),
+            ServerAddress::Cluster { url, seeds } if url.starts_with("rediss") => {
+                write!(f, "rediss://{seeds}")
+            }
             ServerAddress::Cluster { seeds, .. } => write!(f, "redis://{seeds}"),
         }
     }
@@ -270,7 +277,10 @@ mod tests {
         for address in ["http://a", "redis://a:1"] {
             assert_eq!(with(address), Err(ServerAddressError::NotEncrypted), "{address}");
         }
-        assert_eq!("http://a?ssl_ca_certs=/b".parse::<ServerAddress>(), Err(ServerAddressError::NotEncrypted));
+        assert_eq!(
+            "http://a?ssl_ca_certs=/b".parse::<ServerAddress>(),
+            Err(ServerAddressError::NotEncrypted)
+        );
     }
 
     #[test]
@@ -287,9 +297,8 @@ mod tests {
 
     #[test]
     fn read_only_token_is_detected_locally() {
-        let is_for_reading = |claims: &str| {
-            Token(format!("e30.{}.signature", URL_SAFE_NO_PAD.encode(claims))).is_read_only()
-        };
+        let is_for_reading =
+            |claims: &str| Token(format!("e30.{}.signature", URL_SAFE_NO_PAD.encode(claims))).is_read_only();
         assert!(is_for_reading(r#"{"document":"notes","role":"read"}"#));
         assert!(!is_for_reading(r#"{"document":"notes","role":"write"}"#) && !is_for_reading("read"));
         assert!(!Token("no-jwt".into()).is_read_only());
@@ -309,7 +318,10 @@ mod tests {
             assert_eq!(text.parse::<ServerAddress>(), Err(why), "{text}");
         }
         for text in ["wss://a?ssl_ca=/b", "rediss://a?ssl_ca=/b"] {
-            assert!(matches!(text.parse::<ServerAddress>(), Err(ServerAddressError::Encryption(_))), "{text}");
+            assert!(
+                matches!(text.parse::<ServerAddress>(), Err(ServerAddressError::Encryption(_))),
+                "{text}"
+            );
         }
     }
 }

@@ -120,7 +120,12 @@ mod tests {
         let state = TempDir::new();
         let read = |server: &str| StartupCache::read(state.path(), &server.parse().unwrap());
         let facts = DocumentDetails { modified: 7, folder: "Trips".into(), ..DocumentDetails::default() };
-        let list = [DocumentEntry { id: "a/b".parse().unwrap(), kind: DocumentKind::Sheet, title: "Costs".into(), facts }];
+        let list = [DocumentEntry {
+            id: "a/b".parse().unwrap(),
+            kind: DocumentKind::Sheet,
+            title: "Costs".into(),
+            facts,
+        }];
         let last = LastDocument { document: "a/b".into(), place: Some(3.into()) };
         let (mut memory, id) = (read("ws://one"), &list[0].id);
         memory.save_list(&list);
@@ -136,6 +141,9 @@ mod tests {
         memory.clear_all();
         let memory = read("ws://one");
         assert!(memory.list().is_empty() && memory.last().is_none());
-        assert_eq!((memory.folder.read_copy(id, DocumentKind::Sheet), memory.folder.documents_with_orphans().len()), (None, 1));
+        assert_eq!(
+            (memory.folder.read_copy(id, DocumentKind::Sheet), memory.folder.documents_with_orphans().len()),
+            (None, 1)
+        );
     }
 }

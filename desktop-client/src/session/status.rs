@@ -170,7 +170,8 @@ mod tests {
         assert_eq!(wrote.label(), "2 unsaved changes");
         assert!(wrote.banner().unwrap().contains("view-only access to this document. Your latest changes"));
         let trouble = Some("This link was revoked.".to_owned());
-        let ended = DocumentStatus { connection: ConnectionStatus::Offline, trouble: trouble.clone(), ..reads };
+        let ended =
+            DocumentStatus { connection: ConnectionStatus::Offline, trouble: trouble.clone(), ..reads };
         assert_eq!((ended.label().as_str(), ended.banner()), ("Not connected", trouble.clone()));
         let ended = DocumentStatus { unsaved: 1, ..ended };
         assert!(
@@ -187,13 +188,15 @@ mod tests {
 
     #[test]
     fn shows_all_saved_only_when_online_with_nothing_pending() {
-        for connection in [ConnectionStatus::Connecting, ConnectionStatus::Online, ConnectionStatus::Offline] {
+        for connection in [ConnectionStatus::Connecting, ConnectionStatus::Online, ConnectionStatus::Offline]
+        {
             for unsaved in [0, 1, 2, 1_000] {
                 for progress in [SaveProgress::Settled, SaveProgress::UnderWay, SaveProgress::Late] {
                     let status = DocumentStatus { progress, ..status(connection, unsaved) };
                     let said = status.label() == "All changes saved";
-                    let is =
-                        connection == ConnectionStatus::Online && unsaved == 0 && progress == SaveProgress::Settled;
+                    let is = connection == ConnectionStatus::Online
+                        && unsaved == 0
+                        && progress == SaveProgress::Settled;
                     assert_eq!(said, is, "{status:?}");
                 }
             }
@@ -204,7 +207,8 @@ mod tests {
     fn label_shows_unsaved_change_count() {
         assert_eq!(status(ConnectionStatus::Offline, 1).label(), "1 unsaved change");
         assert_eq!(status(ConnectionStatus::Offline, 7).label(), "7 unsaved changes");
-        let under_way = DocumentStatus { progress: SaveProgress::UnderWay, ..status(ConnectionStatus::Online, 7) };
+        let under_way =
+            DocumentStatus { progress: SaveProgress::UnderWay, ..status(ConnectionStatus::Online, 7) };
         assert_eq!(under_way.label(), "Saving…");
         let late = DocumentStatus { progress: SaveProgress::Late, ..under_way };
         assert_eq!(late.label(), "7 unsaved changes");

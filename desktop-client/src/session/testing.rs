@@ -61,7 +61,9 @@ impl SentCommands {
         while let Ok(command) = self.commands.try_recv() {
             match command {
                 SessionCommand::Room(_, RoomCommand::Edit(update)) => edits.push(update),
-                SessionCommand::Room(_, RoomCommand::Presence(field, value)) => drop(presence.insert(field, value)),
+                SessionCommand::Room(_, RoomCommand::Presence(field, value)) => {
+                    drop(presence.insert(field, value))
+                }
                 _ => {}
             }
         }

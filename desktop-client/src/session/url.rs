@@ -47,7 +47,8 @@ impl PageAddress {
 
     /// Returns true if both point to the same service, however it is spelled.
     pub fn is_same_server(&self, other: &PageAddress) -> bool {
-        let name = |page: &PageAddress| page.server.parse::<ServerAddress>().ok().map(|server| server.to_string());
+        let name =
+            |page: &PageAddress| page.server.parse::<ServerAddress>().ok().map(|server| server.to_string());
         name(self).is_some_and(|server| Some(server) == name(other))
     }
 }

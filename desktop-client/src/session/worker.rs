@@ -16,7 +16,7 @@ use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
 use super::mailbox::{Mailbox, OpeningId};
 use super::notice::{NEEDS_CONNECTION, UserNotice};
 use super::prefetch::Prefetcher;
-use super::room::driver::{Driver, RoomOptions, RoomCommand, RoomContext, random_client};
+use super::room::driver::{Driver, RoomCommand, RoomContext, RoomOptions, random_client};
 use crate::i18n::tr;
 
 /// How long to wait for a room to stop when its document is reopened.
@@ -197,7 +197,9 @@ impl Worker {
             let mailbox = &lister.mailbox;
             match execute(&lister.directory, mailbox, request, deleted).await {
                 Ok(()) => {}
-                Err(DirectoryError::Unreachable) => return mailbox.notify(UserNotice::new(tr(NEEDS_CONNECTION))),
+                Err(DirectoryError::Unreachable) => {
+                    return mailbox.notify(UserNotice::new(tr(NEEDS_CONNECTION)));
+                }
                 Err(error) => return mailbox.notify(UserNotice::new(error.to_string())),
             }
             lister.list(wanted).await;

@@ -167,7 +167,9 @@ fn outcome(mode: Mode, key: Key, modifiers: ModifierType) -> Option<CellEditOutc
         Key::Return | Key::KP_Enter => Direction::Down,
         Key::ISO_Left_Tab => Direction::Left,
         Key::Tab => Direction::Right,
-        _ if mode == Mode::Replace => return Some(CellEditOutcome::Arrow { way: arrow(key)?, extend: shift }),
+        _ if mode == Mode::Replace => {
+            return Some(CellEditOutcome::Arrow { way: arrow(key)?, extend: shift });
+        }
         _ => return None,
     };
     Some(CellEditOutcome::Commit(Some(way)))
@@ -194,7 +196,10 @@ mod tests {
         assert_eq!(outcome(Mode::Replace, Key::Left, none), Some(left));
         assert_eq!(outcome(Mode::Replace, Key::a, none), None);
         assert_eq!(outcome(Mode::Change, Key::Left, none), None);
-        assert_eq!(outcome(Mode::Change, Key::Return, none), Some(CellEditOutcome::Commit(Some(Direction::Down))));
+        assert_eq!(
+            outcome(Mode::Change, Key::Return, none),
+            Some(CellEditOutcome::Commit(Some(Direction::Down)))
+        );
         assert_eq!(
             outcome(Mode::Change, Key::Return, ModifierType::SHIFT_MASK),
             Some(CellEditOutcome::Commit(Some(Direction::Up)))

@@ -7,9 +7,9 @@ use rustidocs_sheet::{CellRange, Chart, ChartChange, ChartKind, DataLayout, Posi
 use shared::limits::{CHART_TITLE_CHARS_MAX, TEXT_BOX_CHARS_MAX};
 
 use crate::i18n::tr;
-use crate::ui::dialogs::confirm_on_return;
 use crate::ui::accessible::named;
 use crate::ui::adaptive::wrap_label;
+use crate::ui::dialogs::confirm_on_return;
 
 /// Returns a chart type's display name.
 pub fn kind_name(kind: ChartKind) -> &'static str {

@@ -11,8 +11,8 @@ use rustidocs_sheet::Condition;
 
 use super::grid::Grid;
 use crate::i18n::{msgid, tr};
-use crate::ui::dialogs::confirm_on_return;
 use crate::ui::accessible::named;
+use crate::ui::dialogs::confirm_on_return;
 
 /// The condition types, in display order.
 const KINDS: [&str; 7] = [

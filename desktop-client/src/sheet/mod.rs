@@ -15,6 +15,7 @@
 
 pub mod axis;
 mod binding;
+pub mod busy_indicator;
 pub mod cell_editor;
 pub mod chart_dialog;
 pub mod chart_view;
@@ -25,7 +26,6 @@ mod filter_popover;
 pub mod formula_bar;
 pub mod function_help;
 pub mod grid;
-pub mod busy_indicator;
 pub mod page;
 pub(crate) mod print;
 pub mod replace_bar;

@@ -13,11 +13,11 @@ use rustidocs_sheet::SheetId;
 
 pub(crate) use super::binding::SheetContent;
 use super::binding::{Binding, BindingEvent, SheetWidgets};
+use super::busy_indicator::{BusyIndicator, NOTICE_AFTER};
 use super::cell_editor::CellEditor;
 use super::chart_view::ChartView;
 use super::function_help::FunctionHelp;
 use super::grid::Grid;
-use super::busy_indicator::{NOTICE_AFTER, BusyIndicator};
 use super::replace_bar::ReplaceBar;
 use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};

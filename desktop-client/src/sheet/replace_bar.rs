@@ -95,7 +95,13 @@ impl ReplaceBar {
                 let [match_case, whole_cell, formulas, all_sheets] =
                     all.each_ref().map(|option| option.upgrade().is_some_and(|option| option.is_active()));
                 let text = String::new();
-                on_event(ReplaceEvent::Options(SearchQuery { text, match_case, whole_cell, formulas, all_sheets }));
+                on_event(ReplaceEvent::Options(SearchQuery {
+                    text,
+                    match_case,
+                    whole_cell,
+                    formulas,
+                    all_sheets,
+                }));
             });
         }
     }

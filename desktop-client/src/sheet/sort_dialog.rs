@@ -11,7 +11,7 @@ use shared::limits::SORT_KEYS_MAX;
 
 use crate::i18n::{msgid, tr};
 use crate::ui::accessible::{icon_button, named};
-use crate::ui::adaptive::{ellipsize_dropdown, wrap_label, wrap_box};
+use crate::ui::adaptive::{ellipsize_dropdown, wrap_box, wrap_label};
 
 /// The sort direction labels.
 const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")];

@@ -99,7 +99,9 @@ fn is_in_code(view: &DocumentView, input: &BufferBinding) -> bool {
     let at = text.scalar_to_byte(view.buffer().cursor_position() as usize);
     let is_inside = |range: &std::ops::Range<usize>| range.start < at && at < range.end;
     let spans = spans(&text.to_string(), at..at, None);
-    spans.iter().any(|span| matches!(span.kind, SpanKind::Code | SpanKind::CodeBlock) && is_inside(&span.range))
+    spans
+        .iter()
+        .any(|span| matches!(span.kind, SpanKind::Code | SpanKind::CodeBlock) && is_inside(&span.range))
 }
 
 async fn paste(

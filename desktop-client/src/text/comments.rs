@@ -49,7 +49,8 @@ impl CommentHighlights {
             let locator = Locator::new(document);
             let find = |thread: &&Thread| {
                 let CommentAnchor::Text(anchor) = &thread.anchor else { return None };
-                let marked = self.range(&thread.id).filter(|range| anchor.matches_at(document.visible(), range));
+                let marked =
+                    self.range(&thread.id).filter(|range| anchor.matches_at(document.visible(), range));
                 let range = marked.or_else(|| locator.range(anchor))?;
                 Some((range.clone(), locator.location(anchor, range)))
             };
@@ -60,7 +61,7 @@ impl CommentHighlights {
 }
 
 impl CommentTarget for CommentHighlights {
-    fn selected(&self) -> Option<CommentAnchor> {
+    fn selection_anchor(&self) -> Option<CommentAnchor> {
         let (start, end) = self.view.buffer().selection_bounds()?;
         let range = start.offset() as usize..end.offset() as usize;
         self.input.read(|document| Some(CommentAnchor::Text(Locator::new(document).anchor(range)?.into())))

@@ -10,7 +10,7 @@ use relm4::gtk;
 
 use super::carets::fill_rounded;
 use super::drawing::Drawing;
-use super::tags::{LINE, TagStyle, SHADE};
+use super::tags::{LINE, SHADE, TagStyle};
 
 /// How far a code background extends past each side of the column, in pixels.
 const SHADE_OVERHANG: f32 = 10.0;
@@ -83,7 +83,10 @@ impl Decoration {
         };
         match *self {
             // Locating a character forces layout of its line.
-            Decoration::Bullet(at) | Decoration::Number(at, _) | Decoration::Task(at, _) | Decoration::Bar(at)
+            Decoration::Bullet(at)
+            | Decoration::Number(at, _)
+            | Decoration::Task(at, _)
+            | Decoration::Bar(at)
                 if !is_seen(at) => {}
             Decoration::Figure { at, above, ref drawing } => {
                 if is_seen(at) {
@@ -174,8 +177,10 @@ fn draw_number(view: &gtk::TextView, snapshot: &gtk::Snapshot, end: i32, number:
     let lower = (view.create_pango_layout(Some("0")).baseline() - layout.baseline()) / pango::SCALE;
     let (top, _) = view.line_yrange(&view.buffer().iter_at_offset(end));
     snapshot.save();
-    snapshot
-        .translate(&Point::new(char_rect(view, end).x() - layout.pixel_size().0 as f32, (top + lower) as f32));
+    snapshot.translate(&Point::new(
+        char_rect(view, end).x() - layout.pixel_size().0 as f32,
+        (top + lower) as f32,
+    ));
     snapshot.append_layout(&layout, &color.unwrap_or_else(|| view.style_context().color()));
     snapshot.restore();
 }

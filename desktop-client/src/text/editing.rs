@@ -27,7 +27,11 @@ pub(super) struct EditHandle {
 pub(super) struct InsertionPoint(gtk::TextMark);
 
 impl EditHandle {
-    pub(super) fn new(view: &DocumentView, input: &Rc<BufferBinding>, is_markdown: &Rc<Cell<bool>>) -> EditHandle {
+    pub(super) fn new(
+        view: &DocumentView,
+        input: &Rc<BufferBinding>,
+        is_markdown: &Rc<Cell<bool>>,
+    ) -> EditHandle {
         let (handle, is_markdown) = (input.handle.clone(), Rc::clone(is_markdown));
         EditHandle { view: view.downgrade(), handle, input: Rc::downgrade(input), is_markdown }
     }

@@ -48,7 +48,9 @@ pub(super) enum FigureSource {
 impl FigureSource {
     fn workbook(&self) -> Option<&String> {
         match self {
-            FigureSource::Embed(Embed::Range { document, .. } | Embed::Chart { document, .. }) => Some(document),
+            FigureSource::Embed(Embed::Range { document, .. } | Embed::Chart { document, .. }) => {
+                Some(document)
+            }
             _ => None,
         }
     }
@@ -85,7 +87,11 @@ struct CachedFigure {
 
 impl Figures {
     /// `changed` is called when a figure needs redrawing.
-    pub(super) fn new(view: &DocumentView, input: &Rc<BufferBinding>, changed: impl Fn() + 'static) -> Rc<Figures> {
+    pub(super) fn new(
+        view: &DocumentView,
+        input: &Rc<BufferBinding>,
+        changed: impl Fn() + 'static,
+    ) -> Rc<Figures> {
         let (known, is_edited, loading, watched, is_dark) = Default::default();
         let (view, input, changed) = (view.clone(), Rc::clone(input), Box::new(changed));
         let figures = Rc::new(Figures { view, input, known, is_edited, loading, watched, is_dark, changed });
@@ -124,8 +130,12 @@ impl Figures {
         });
         known.is_near = true;
         known.drawing.take_if(|(made_for, _)| *made_for != width);
-        let make =
-            || (width, Rc::new(Drawing::for_figure(&known.figure, known.is_stale, self.view.upcast_ref(), width)));
+        let make = || {
+            (
+                width,
+                Rc::new(Drawing::for_figure(&known.figure, known.is_stale, self.view.upcast_ref(), width)),
+            )
+        };
         Rc::clone(&known.drawing.get_or_insert_with(make).1)
     }
 
@@ -135,7 +145,9 @@ impl Figures {
         let now = Instant::now();
         for (subject, known) in self.known.borrow_mut().iter_mut().filter(|(_, it)| it.is_near) {
             let is_current = match subject {
-                FigureSource::Contents => !self.is_edited.get() && matches!(known.figure, Figure::Contents(_)),
+                FigureSource::Contents => {
+                    !self.is_edited.get() && matches!(known.figure, Figure::Contents(_))
+                }
                 FigureSource::Embed(_) => known.is_current,
             };
             if is_current

@@ -7,7 +7,7 @@ use gtk::prelude::*;
 use gtk::{gdk, gio, glib};
 use hyper::Method;
 use relm4::gtk;
-use rustidocs_markdown::{InvalidImage, Embed, PICTURE_BYTES_MAX, DocumentImage};
+use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX};
 
 use super::editing::EditHandle;
 use crate::i18n::{tr, tr_dynamic};
@@ -34,7 +34,10 @@ pub(super) fn bind(editing: &EditHandle) {
     drops.set_preload(true);
     let dragging = editing.clone();
     drops.connect_value_notify(move |drops| {
-        if drops.value().is_some_and(|files| dragging.editable_view().is_none() || image_files(&files).is_empty()) {
+        if drops
+            .value()
+            .is_some_and(|files| dragging.editable_view().is_none() || image_files(&files).is_empty())
+        {
             drops.reject();
         }
     });
@@ -130,7 +133,10 @@ fn add(editing: &EditHandle, sources: Vec<ImageSource>) {
     });
 }
 
-async fn upload(editing: &EditHandle, stream: Result<gio::InputStream, glib::Error>) -> Result<Embed, String> {
+async fn upload(
+    editing: &EditHandle,
+    stream: Result<gio::InputStream, glib::Error>,
+) -> Result<Embed, String> {
     let (stream, mut bytes) = (stream.map_err(|error| error.to_string())?, Vec::new());
     while bytes.len() <= PICTURE_BYTES_MAX {
         match stream.read_bytes_future(1 << 16, glib::Priority::DEFAULT).await {
@@ -139,7 +145,8 @@ async fn upload(editing: &EditHandle, stream: Result<gio::InputStream, glib::Err
             Err(error) => return Err(error.to_string()),
         }
     }
-    let picture = DocumentImage::from_bytes(&bytes).map_err(|bad: InvalidImage| to_sentence(&tr_dynamic(&bad.to_string())))?;
+    let picture = DocumentImage::from_bytes(&bytes)
+        .map_err(|bad: InvalidImage| to_sentence(&tr_dynamic(&bad.to_string())))?;
     let path = format!("/documents/{}/pictures", path_segment(editing.handle.document.as_str()));
     let sent = editing.handle.api().bytes(Method::POST, &path, Body::File(bytes.into())).await;
     sent.map(|_| Embed::Picture(picture.name)).map_err(|error| error.to_string())

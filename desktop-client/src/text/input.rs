@@ -20,9 +20,9 @@ use sourceview5::Buffer;
 
 use super::passage::{Passage, RestartPoint};
 use crate::session::DocumentHandle;
-use crate::session::outgoing::OutgoingEdits;
 use crate::session::collaborator::{Caret, Peer};
-use crate::session::replica::{BrokenReplica, ViewChange, TextReplica, UndoOutcome};
+use crate::session::outgoing::OutgoingEdits;
+use crate::session::replica::{BrokenReplica, TextReplica, UndoOutcome, ViewChange};
 
 /// A buffer and its replica, which always have the same text.
 pub(super) struct BufferBinding {

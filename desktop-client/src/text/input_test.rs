@@ -96,7 +96,10 @@ fn local_edits_are_sent_once_and_remote_edits_are_not_echoed() {
         fixture.remote_splice(7, 0, " Ben");
         fixture.remote_splice(0, 1, "H");
         fixture.sync_from_ben();
-        assert_eq!((fixture.buffer_text(), fixture.sync_to_ben(), fixture.edited.get()), ("Hello 😀 Ben".into(), 0, 3));
+        assert_eq!(
+            (fixture.buffer_text(), fixture.sync_to_ben(), fixture.edited.get()),
+            ("Hello 😀 Ben".into(), 0, 3)
+        );
         assert_eq!(fixture.input.text().to_string(), fixture.buffer_text());
         assert!(!fixture.input.has_failed());
     });

@@ -29,7 +29,8 @@ impl RestartPoint {
     pub(super) fn passage(&self, text: &VisibleText, chars: &Range<i32>) -> Passage {
         let first = chars.start as usize;
         let known = if self.0.get() <= first { self.0.get() } else { 0 };
-        let (start, source) = (text.scalar_to_byte(known), text.slice(known..chars.end as usize + CONTEXT_CHARS));
+        let (start, source) =
+            (text.scalar_to_byte(known), text.slice(known..chars.end as usize + CONTEXT_CHARS));
         let above = text.scalar_to_byte(first.saturating_sub(CONTEXT_CHARS)).saturating_sub(start);
         self.0.set(text.byte_to_scalar(start + find_parse_start(&source, above)));
         Passage { text: text.clone(), start, source }

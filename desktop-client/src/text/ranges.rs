@@ -13,7 +13,7 @@ use super::editing::{EditHandle, InsertionPoint};
 use crate::i18n::tr;
 use crate::session::DirectoryError;
 use crate::session::url::path_segment;
-use crate::ui::panel::{PanelResult, Panel};
+use crate::ui::panel::{Panel, PanelResult};
 
 /// Its address gives the first sheet's name. The whole sheet is suggested, so new or sorted rows are never
 /// missed.
@@ -44,7 +44,8 @@ struct RangeDialog {
 
 /// Opens the dialog.
 pub(super) fn show_dialog(editing: &EditHandle) {
-    let window = editing.editable_view().and_then(|view| view.root()).and_downcast::<adw::ApplicationWindow>();
+    let window =
+        editing.editable_view().and_then(|view| view.root()).and_downcast::<adw::ApplicationWindow>();
     let Some((window, place)) = window.zip(editing.insertion_point()) else { return };
     let [sheet, part] = [tr("Spreadsheet"), tr("Show")]
         .map(|title| adw::ComboRow::builder().title(title).use_markup(false).build());
@@ -93,7 +94,9 @@ async fn excerpt(panel: &Panel<RangeDialog>, document: &str, range: &str) -> Res
 
 /// Lists the selected spreadsheet's cells and charts.
 async fn load_options(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
-    let (parts, Some(WorkbookItem { id, .. })) = (&panel.parts, selected_workbook(&panel.parts)) else { return Ok(()) };
+    let (parts, Some(WorkbookItem { id, .. })) = (&panel.parts, selected_workbook(&panel.parts)) else {
+        return Ok(());
+    };
     let show = |charts: Vec<Chart>, cells: &str| {
         let titles: gtk::StringList =
             [tr("Range").to_owned()].into_iter().chain(charts.iter().map(|it| it.title.clone())).collect();
@@ -118,7 +121,11 @@ async fn load_options(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
 async fn insert(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
     let (parts, Some(sheet)) = (&panel.parts, selected_workbook(&panel.parts)) else { return Ok(()) };
     let chart = (parts.part.selected() as usize).checked_sub(1).and_then(|at| {
-        parts.charts.borrow().get(at).and_then(|chart| Some(Embed::parse(&chart.address)?.markdown(tr("Chart"))))
+        parts
+            .charts
+            .borrow()
+            .get(at)
+            .and_then(|chart| Some(Embed::parse(&chart.address)?.markdown(tr("Chart"))))
     });
     let block = match chart {
         Some(chart) => chart,

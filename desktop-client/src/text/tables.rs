@@ -8,9 +8,9 @@ use gtk::{gio, glib};
 use relm4::gtk;
 use rustidocs_markdown::{Align, MarkdownCommand, caret_in_cell, edit};
 
+use super::decorations::Decoration;
 use super::editing::EditHandle;
 use super::input::BufferBinding;
-use super::decorations::Decoration;
 use super::view::DocumentView;
 use crate::i18n::tr;
 

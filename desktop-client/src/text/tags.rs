@@ -79,9 +79,12 @@ impl TagStyle {
             SpanKind::Grid(_) | SpanKind::Embed(_) | SpanKind::Contents => &[],
             SpanKind::Mark => &[TagStyle::Mark],
             SpanKind::Hidden => &[TagStyle::Hidden],
-            SpanKind::Blank | SpanKind::Bullet | SpanKind::Number(_) | SpanKind::Task(_) | SpanKind::Bar | SpanKind::Rule => {
-                &[TagStyle::Blank]
-            }
+            SpanKind::Blank
+            | SpanKind::Bullet
+            | SpanKind::Number(_)
+            | SpanKind::Task(_)
+            | SpanKind::Bar
+            | SpanKind::Rule => &[TagStyle::Blank],
         }
     }
 
@@ -129,7 +132,9 @@ impl TagStyle {
             TagStyle::Misspelt => tag.underline(pango::Underline::Error).underline_rgba(&RED),
             TagStyle::Blank => tag.foreground_rgba(&CLEAR),
             TagStyle::Hidden => tag.foreground_rgba(&CLEAR).size(HIDDEN_SIZE),
-            TagStyle::Row(extra) => tag.pixels_above_lines(ROW_PADDING).pixels_below_lines(ROW_PADDING + extra),
+            TagStyle::Row(extra) => {
+                tag.pixels_above_lines(ROW_PADDING).pixels_below_lines(ROW_PADDING + extra)
+            }
             TagStyle::Lowered(distance) => tag.rise(-distance * pango::SCALE),
             TagStyle::Hang(width) => tag.indent(-width),
             TagStyle::Spaced(room) => tag.letter_spacing(room * pango::SCALE),

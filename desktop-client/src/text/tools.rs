@@ -11,9 +11,9 @@ use rustidocs_markdown::{MarkdownCommand, edit};
 
 use super::editing::EditHandle;
 use super::input::BufferBinding;
-use super::preview::{PreviewMode, Preview};
+use super::preview::{Preview, PreviewMode};
 use super::view::DocumentView;
-use super::{preferences, outline, images, ranges, tables};
+use super::{images, outline, preferences, ranges, tables};
 use crate::i18n::tr;
 use crate::sheet::tools::icons::drawing_area;
 use crate::ui::accessible::{menu_button, named};
@@ -95,7 +95,11 @@ impl Tools {
             ),
             (MarkdownCommand::Code, tr("Code (Ctrl+E)"), CODE),
             (MarkdownCommand::Link, tr("Link (Ctrl+Shift+K)"), LINK),
-            (MarkdownCommand::List, tr("Bulleted list (Ctrl+Shift+8)"), Icon::Named("view-list-bullet-symbolic")),
+            (
+                MarkdownCommand::List,
+                tr("Bulleted list (Ctrl+Shift+8)"),
+                Icon::Named("view-list-bullet-symbolic"),
+            ),
             (
                 MarkdownCommand::NumberedList,
                 tr("Numbered list (Ctrl+Shift+7)"),

@@ -99,7 +99,8 @@ mod imp {
                 let share = free / line.iter().filter(|it| grows(it)).count().max(1) as i32;
                 let (height, mut x) = (height_of(line), 0);
                 for child in line {
-                    let size = (natural_size(child, Horizontal) + if grows(child) { share } else { 0 }).min(width);
+                    let size =
+                        (natural_size(child, Horizontal) + if grows(child) { share } else { 0 }).min(width);
                     let left = if row.direction() == gtk::TextDirection::Rtl { width - x - size } else { x };
                     child.size_allocate(&gtk::Allocation::new(left, y, size, height), -1);
                     x += size + GAP;

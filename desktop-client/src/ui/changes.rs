@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use gtk::prelude::*;
 use gtk::{gdk, pango};
 use relm4::gtk;
-use rustidocs_document::history::schema::{DiffKind, Changes, DiffRun, SheetChanges};
+use rustidocs_document::history::schema::{Changes, DiffKind, DiffRun, SheetChanges};
 
 use super::accessible::named;
 use super::panel::name_of;

@@ -7,7 +7,7 @@ use relm4::{adw, gtk};
 use rustidocs_document::cluster::{ClusterReport, MachineReport, ReplicaReport};
 use shared::limits::SLOTS;
 
-use super::panel::{PanelResult, Panel, Rows, format_date_time, row};
+use super::panel::{Panel, PanelResult, Rows, format_date_time, row};
 use crate::i18n::tr;
 use crate::session::Api;
 
@@ -19,7 +19,8 @@ struct ClusterDialog {
 /// Opens the list of machines.
 pub fn open(around: (&adw::ApplicationWindow, Api)) {
     let page = adw::PreferencesPage::new();
-    let parts = ClusterDialog { state: Rows::add_to(&page, ""), machines: Rows::add_to(&page, tr("Servers")) };
+    let parts =
+        ClusterDialog { state: Rows::add_to(&page, ""), machines: Rows::add_to(&page, tr("Servers")) };
     Panel::open(around, tr("Cluster"), (660, 480), &page, parts).run(async |panel| panel.read().await);
 }
 

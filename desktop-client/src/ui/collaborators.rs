@@ -7,8 +7,8 @@ use gtk::gdk;
 use gtk::prelude::*;
 use relm4::{RelmWidgetExt, gtk};
 
-use super::contrast::text_color_on;
 use super::accessible::named;
+use super::contrast::text_color_on;
 use crate::i18n::tr;
 use crate::session::Collaborator;
 use crate::session::collaborator::Peer;

@@ -7,14 +7,14 @@ use adw::prelude::*;
 use gtk::glib;
 use hyper::Method;
 use relm4::{adw, gtk};
-use rustidocs_document::history::schema::{Changes, Contributor, VersionReason, Version, VersionList};
+use rustidocs_document::history::schema::{Changes, Contributor, Version, VersionList, VersionReason};
 use rustidocs_document::users::Author;
 use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
 use super::accessible::named;
-use super::panel::{PanelResult, Panel, format_date_time, join_details, local_time, name_of, row};
+use super::panel::{Panel, PanelResult, format_date_time, join_details, local_time, name_of, row};
 use super::{changes, dialogs};
 use crate::i18n::tr;
 use crate::session::url::path_segment;
@@ -104,7 +104,12 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         panel.read().await
     }));
     let restore = panel.button(tr("Restore"), tr("Restore this version"), async |panel| {
-        panel.restore_or_revert(&format!("versions/{}/restore", panel.id_at(panel.selected_index())), Value::Null).await
+        panel
+            .restore_or_revert(
+                &format!("versions/{}/restore", panel.id_at(panel.selected_index())),
+                Value::Null,
+            )
+            .await
     });
     restore.add_css_class("suggested-action");
     restore.set_sensitive(false);
@@ -132,7 +137,11 @@ impl Panel<HistoryDialog> {
         self.add_row(tr("Current version"), "");
         self.load_older().await?;
         list.select_row(list.row_at_index(0).as_ref());
-        if !self.show().await? && !shows_authors.get() && self.selected_index() == 0 && !versions.borrow().is_empty() {
+        if !self.show().await?
+            && !shows_authors.get()
+            && self.selected_index() == 0
+            && !versions.borrow().is_empty()
+        {
             list.select_row(list.row_at_index(1).as_ref());
             self.show().await?;
         }
@@ -160,7 +169,10 @@ impl Panel<HistoryDialog> {
                 VersionReason::BeforeRestore => tr("Before restore"),
                 VersionReason::Named => &time,
             };
-            self.add_row(version.name.as_deref().unwrap_or(&time), &join_details(&[reason, &authors.join(", ")]));
+            self.add_row(
+                version.name.as_deref().unwrap_or(&time),
+                &join_details(&[reason, &authors.join(", ")]),
+            );
         }
         self.parts.versions.borrow_mut().extend(versions);
         self.parts.older.get().inspect(|older| older.set_visible(more));
@@ -189,7 +201,8 @@ impl Panel<HistoryDialog> {
 
     /// Shows the selected version. Returns false if it has no changes.
     async fn show(self: &Rc<Self>) -> Result<bool, DirectoryError> {
-        let HistoryDialog { path, legend, view, restore, older, versions, shows_authors, asked, .. } = &self.parts;
+        let HistoryDialog { path, legend, view, restore, older, versions, shows_authors, asked, .. } =
+            &self.parts;
         let (place, number) = (self.selected_index(), asked.get() + 1);
         asked.set(number);
         restore.get().inspect(|restore| restore.set_sensitive(false));
@@ -262,7 +275,8 @@ impl Panel<HistoryDialog> {
         let toast = adw::Toast::builder().title(tr("Document updated for everyone.")).timeout(UNDO_S);
         let toast = toast.priority(adw::ToastPriority::High).button_label(tr("Undo")).build();
         let part = format!("versions/{undo}/restore");
-        let undo = self.action(async move |panel| Box::pin(panel.restore_or_revert(&part, Value::Null)).await);
+        let undo =
+            self.action(async move |panel| Box::pin(panel.restore_or_revert(&part, Value::Null)).await);
         toast.connect_button_clicked(move |_| undo());
         self.toasts.add_toast(toast);
     }

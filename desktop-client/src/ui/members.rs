@@ -7,15 +7,15 @@ use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::users::AccessRole;
-use rustidocs_document::users::member::{AuditAction, AuditEntry, TeamMember, MemberState};
+use rustidocs_document::users::member::{AuditAction, AuditEntry, MemberState, TeamMember};
 use serde_json::{Value, json};
 use shared::limits::AUDIT_LISTED_MAX;
 
-use super::dialogs;
 use super::adaptive::wrap_box;
+use super::dialogs;
 use super::panel::{
-    PanelResult, Panel, Rows, format_date_time, choice_row, selected_value, entry_text, join_details, name_of, row, translated_choices,
-    label_for,
+    Panel, PanelResult, Rows, choice_row, entry_text, format_date_time, join_details, label_for, name_of,
+    row, selected_value, translated_choices,
 };
 use crate::i18n::{msgid, tr};
 use crate::session::Api;
@@ -67,8 +67,14 @@ pub fn open(around: (&adw::ApplicationWindow, Api), root: String) {
         form.add(widget);
     }
     page.add(&form);
-    let parts =
-        MembersDialog { root, name, email, role, made: Rows::add_to(&page, ""), list: Rows::add_to(&page, tr("Members")) };
+    let parts = MembersDialog {
+        root,
+        name,
+        email,
+        role,
+        made: Rows::add_to(&page, ""),
+        list: Rows::add_to(&page, tr("Members")),
+    };
     let panel = Panel::open(around, tr("Members"), (760, 680), &page, parts);
     let invite = panel.button(tr("Invite"), tr("Invite"), async |panel| panel.add(false).await);
     invite.add_css_class("suggested-action");
@@ -174,7 +180,12 @@ impl Panel<AuditDialog> {
         let entries: Vec<AuditEntry> = self.api.field(&path, "entries").await?;
         self.parts.list.extend(entries.iter().map(
             |AuditEntry { time, action, by, from, document, detail, .. }| {
-                let told = join_details(&[&format_date_time(*time), from, detail, document.as_deref().unwrap_or_default()]);
+                let told = join_details(&[
+                    &format_date_time(*time),
+                    from,
+                    detail,
+                    document.as_deref().unwrap_or_default(),
+                ]);
                 row(&format!("{} {}", name_of(by), action_label(*action)), &told, [])
             },
         ));

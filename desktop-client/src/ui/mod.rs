@@ -18,9 +18,12 @@
 
 use std::time::Duration;
 
+pub mod accessible;
+pub mod adaptive;
 pub mod banner;
 pub mod changes;
 pub mod cluster;
+pub mod collaborators;
 pub mod comments;
 pub mod contrast;
 pub mod dialogs;
@@ -29,11 +32,8 @@ pub mod find_bar;
 pub mod history;
 pub mod keys;
 pub mod members;
-pub mod accessible;
-pub mod adaptive;
 pub mod other_roots;
 pub mod panel;
-pub mod collaborators;
 pub mod pixels;
 pub(crate) mod printing;
 pub mod share;

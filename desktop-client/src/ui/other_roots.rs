@@ -56,7 +56,8 @@ impl OtherRootsBanner {
             more => format!(" {}", tr!("and {more} more", more)),
         };
         let data = format!("{}{more} ({})", names.join(", "), glib::format_size(list.bytes as u64));
-        self.banner.set_message(Some(&tr!("This document also contains data from another app: {data}.", data)));
+        self.banner
+            .set_message(Some(&tr!("This document also contains data from another app: {data}.", data)));
         self.data.replace(data);
     }
 

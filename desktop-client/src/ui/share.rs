@@ -7,14 +7,15 @@ use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::catalog::Sharing;
-use rustidocs_document::users::member::{TeamMember, MemberState};
+use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_document::users::{Access, AccessRole};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
 use super::panel::{
-    PanelResult, Panel, Rows, choice_row, selected_value, entry_text, join_details, local_time, row, translated_choices, label_for,
+    Panel, PanelResult, Rows, choice_row, entry_text, join_details, label_for, local_time, row,
+    selected_value, translated_choices,
 };
 use crate::i18n::{msgid, tr};
 use crate::session::url::path_segment;
@@ -91,7 +92,8 @@ pub fn open(
     let people = Rows::add_to(&page, "");
     page.add(&form);
     let (made, links) = (Rows::add_to(&page, ""), Rows::add_to(&page, tr("Links")));
-    let parts = ShareDialog { id: path_segment(id.as_str()), member: access.member.clone(), people, made, links };
+    let parts =
+        ShareDialog { id: path_segment(id.as_str()), member: access.member.clone(), people, made, links };
     let panel = Panel::open(
         around,
         &tr!("Share “{title}”", title),

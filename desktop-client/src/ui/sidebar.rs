@@ -10,7 +10,7 @@ use gtk::prelude::*;
 use gtk::{gio, glib, pango};
 use relm4::gtk;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::{Search, DocumentListView};
+use rustidocs_document::catalog::{DocumentListView, Search};
 use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
@@ -71,7 +71,10 @@ struct Row {
 impl Sidebar {
     /// Creates an empty list. `chosen` is called when the user picks a document, and `searched` on each new
     /// search or view.
-    pub fn new(chosen: impl Fn(DocumentId, DocumentKind) + 'static, searched: impl Fn(ListFilter) + 'static) -> Sidebar {
+    pub fn new(
+        chosen: impl Fn(DocumentId, DocumentKind) + 'static,
+        searched: impl Fn(ListFilter) + 'static,
+    ) -> Sidebar {
         let list: gtk::ListBox = named(tr("Documents"));
         list.set_selection_mode(gtk::SelectionMode::Single);
         list.add_css_class("navigation-sidebar");

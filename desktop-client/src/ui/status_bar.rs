@@ -7,7 +7,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 
 use crate::i18n::trn;
-use crate::session::status::{Severity, DocumentStatus};
+use crate::session::status::{DocumentStatus, Severity};
 
 /// The status bar.
 #[derive(Debug, Clone)]

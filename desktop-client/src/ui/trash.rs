@@ -10,7 +10,7 @@ use rustidocs_document::history::schema::TrashedDocument;
 use serde_json::Value;
 
 use super::dialogs;
-use super::panel::{PanelResult, Panel, Rows, format_date_time, join_details, name_of, row};
+use super::panel::{Panel, PanelResult, Rows, format_date_time, join_details, name_of, row};
 use crate::i18n::tr;
 use crate::session::Api;
 use crate::session::url::path_segment;
@@ -41,8 +41,10 @@ impl Panel<Trash> {
         is_last: bool,
     ) -> adw::ActionRow {
         let path = format!("/trash/{}", path_segment(id));
-        let (back, question) =
-            (format!("{path}/restore"), tr!("Delete “{title}” forever?", title = dialogs::truncate_title(title)));
+        let (back, question) = (
+            format!("{path}/restore"),
+            tr!("Delete “{title}” forever?", title = dialogs::truncate_title(title)),
+        );
         let restore = self.button(tr("Restore"), &tr!("Restore {title}", title), async move |panel| {
             panel.api.change(Method::POST, &back, Value::Null).await?;
             panel.read().await

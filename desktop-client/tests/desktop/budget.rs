@@ -3,7 +3,7 @@
 use desktop_client::sheet::grid::model::{COLUMN_WIDTH, HEADER_HEIGHT, ROW_HEIGHT};
 
 use crate::backend::Backend;
-use crate::desktop::{Desktop, AppWindow};
+use crate::desktop::{AppWindow, Desktop};
 
 /// Row header width for three-digit row numbers, in pixels.
 const ROW_HEADERS: f64 = 55.0;

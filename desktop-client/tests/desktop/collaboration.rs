@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::Script;
 use serde_json::json;
 
 use crate::backend::Backend;
-use crate::desktop::{Desktop, AppWindow};
+use crate::desktop::{AppWindow, Desktop};
 
 #[test]
 fn users_edit_document_concurrently() {

@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::testing::{cases, wait};
 
-use crate::backend::Backend;
-use crate::desktop::{Desktop, AppWindow};
 use crate::accessibility::AccessibilityTree;
+use crate::backend::Backend;
+use crate::desktop::{AppWindow, Desktop};
 
 /// Number of rounds in a deep run. Each round kills everything once.
 const ROUNDS_MAX: usize = 10;
@@ -50,7 +50,9 @@ fn killing_everything_keeps_saved_edits_and_recovers_unsaved_ones() {
         let windows = PEOPLE.map(|person| desktop.window(person, "minutes"));
         let clerk = desktop.sheet(CLERK, "ledger");
         for window in &windows {
-            window.wait_for("everybody's words", |sight| seen.iter().all(|seen| contains_all(sight, &seen.kept)));
+            window.wait_for("everybody's words", |sight| {
+                seen.iter().all(|seen| contains_all(sight, &seen.kept))
+            });
             window.wait_label("All changes saved");
         }
         type_burst(&windows, round, &mut seen);

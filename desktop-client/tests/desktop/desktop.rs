@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 use rustidocs_runtime::testing::process::Process;
 use rustidocs_runtime::testing::{binary, wait};
 
+use crate::accessibility::{AccessibilityTree, ScreenReader};
 use crate::backend::Backend;
-use crate::accessibility::{ScreenReader, AccessibilityTree};
 
 /// Initial and maximum interval for polling a window. Each poll costs the app CPU time.
 const LOOK_PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(200));
@@ -221,12 +221,21 @@ impl AppWindow {
 
     /// Waits until the window satisfies the predicate. On timeout, panics with the last observed state.
     #[track_caller]
-    pub(crate) fn wait_for(&self, what: &str, wanted: impl Fn(&AccessibilityTree) -> bool) -> AccessibilityTree {
+    pub(crate) fn wait_for(
+        &self,
+        what: &str,
+        wanted: impl Fn(&AccessibilityTree) -> bool,
+    ) -> AccessibilityTree {
         self.poll_until(what, &[], wanted)
     }
 
     #[track_caller]
-    fn poll_until(&self, what: &str, measured: &[&str], mut wanted: impl FnMut(&AccessibilityTree) -> bool) -> AccessibilityTree {
+    fn poll_until(
+        &self,
+        what: &str,
+        measured: &[&str],
+        mut wanted: impl FnMut(&AccessibilityTree) -> bool,
+    ) -> AccessibilityTree {
         let (mut last, mut pause) = (None, LOOK_PAUSE.0);
         let deadline = Instant::now() + wait::TIMEOUT;
         while Instant::now() < deadline {

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::OFFLINE;
 use crate::backend::Backend;
-use crate::desktop::{Desktop, AppWindow};
+use crate::desktop::{AppWindow, Desktop};
 
 const NEEDS_CONNECTION: &str = "This action isn’t available offline. Reconnect and try again.";
 
@@ -109,7 +109,9 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     // The next key is not part of the title.
     ana.press(&["Return", "x"]);
     // Without a window manager, the test has to refocus the window itself.
-    ana.wait_for("no dialog", |sight| !sight.has_text("Rename document") && sight.has_sidebar_row("Plan, spreadsheet"));
+    ana.wait_for("no dialog", |sight| {
+        !sight.has_text("Rename document") && sight.has_sidebar_row("Plan, spreadsheet")
+    });
     ana.press(&["Escape", "7", "Return", "Up"]);
     ana.wait_sheet("A1: 7");
     ana

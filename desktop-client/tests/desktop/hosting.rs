@@ -11,7 +11,7 @@ use rustidocs_runtime::testing::{Process, Script, TestDir, office, wait};
 use serde_json::json;
 
 use crate::OFFLINE;
-use crate::desktop::{Screen, AppWindow};
+use crate::desktop::{AppWindow, Screen};
 
 /// The host name used in the guide.
 const NAME: &str = "docs.example";

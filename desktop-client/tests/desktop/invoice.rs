@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::{Script, office};
 use serde_json::json;
 
 use crate::backend::Backend;
-use crate::desktop::{Desktop, AppWindow};
+use crate::desktop::{AppWindow, Desktop};
 
 /// Types rows, starting at the first cell.
 fn type_rows(window: &AppWindow, rows: &[&[&str]]) {

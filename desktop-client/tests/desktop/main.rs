@@ -15,21 +15,21 @@
 
 #![expect(clippy::expect_used, clippy::panic, reason = "tests fail by panicking")]
 
+mod accessibility;
 mod backend;
 mod budget;
+mod collaboration;
+mod crash_recovery;
 mod desktop;
 mod documents;
 mod hosting;
 mod invoice;
-mod crash_recovery;
 mod other_editors;
 mod parity;
 mod resume;
 mod session;
 mod sharing;
-mod accessibility;
 mod start;
-mod collaboration;
 mod versions;
 
 /// The banner shown while offline.

@@ -33,14 +33,13 @@ fn app_resumes_offline_at_last_position_and_corrects_a_word() {
     ana.wait_label("Add to dictionary");
     ana.press(&["y"]);
     ana.wait_for("no menu", |sight| !sight.has_text("Add to dictionary"));
-    assert_eq!(
-        std::fs::read_to_string(desktop.dir().join("state-Ana/rustidocs/words")).unwrap(),
-        "zorro\n"
-    );
+    assert_eq!(std::fs::read_to_string(desktop.dir().join("state-Ana/rustidocs/words")).unwrap(), "zorro\n");
     ana.press(&["End", "Menu"]);
     ana.wait_label("spoons");
     ana.press(&["Up", "Up", "Up", "Return"]);
     ana.wait_text("bring Zorro spoons");
     ana.press(&["F9"]);
-    ana.wait_for("the list", |sight| sight.has_sidebar_row("Picnic, document") && sight.has_sidebar_row("Costs, spreadsheet"));
+    ana.wait_for("the list", |sight| {
+        sight.has_sidebar_row("Picnic, document") && sight.has_sidebar_row("Costs, spreadsheet")
+    });
 }

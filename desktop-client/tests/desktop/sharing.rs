@@ -1,7 +1,7 @@
 //! An owner shares documents with a writer, a commenter and a reader.
 
 use crate::backend::Backend;
-use crate::desktop::{Desktop, AppWindow};
+use crate::desktop::{AppWindow, Desktop};
 use crate::session::SessionClient;
 
 #[test]

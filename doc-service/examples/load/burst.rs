@@ -3,8 +3,8 @@
 use rustidocs_runtime::time::Instant;
 use serde_json::{Value, json};
 
-use super::client_group::ClientGroup;
 use super::client::TargetDocument;
+use super::client_group::ClientGroup;
 use super::flood::generate_updates;
 use super::meter::Meter;
 

@@ -69,7 +69,8 @@ impl TargetDocument {
 
     /// Returns `count` documents with this one's name as a prefix, starting with this one.
     pub(crate) fn series(&self, count: usize) -> Vec<TargetDocument> {
-        let numbered = |number| TargetDocument { document: format!("{}-{number}", self.document), ..self.clone() };
+        let numbered =
+            |number| TargetDocument { document: format!("{}-{number}", self.document), ..self.clone() };
         std::iter::once(self.clone()).chain((1..count).map(numbered)).collect()
     }
 

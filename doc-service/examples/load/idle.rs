@@ -4,8 +4,8 @@ use rustidocs_runtime::time::{Duration, sleep};
 use serde_json::{Value, json};
 use yrs::{Doc, Text, Transact};
 
-use super::client_group::ClientGroup;
 use super::client::TargetDocument;
+use super::client_group::ClientGroup;
 use super::meter::{Meter, STORED_AFTER};
 
 /// Opens each document with one client, which pastes `letters` characters. Once everything is stored,

@@ -32,14 +32,14 @@
 // On a fatal error, the load generator prints the reason and exits.
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::panic)]
 
-mod client_group;
 mod burst;
 mod client;
+mod client_group;
+mod cold_open;
 mod flood;
 mod idle;
 mod latency;
 mod meter;
-mod cold_open;
 mod readers;
 mod replica;
 mod typing;

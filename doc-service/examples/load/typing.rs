@@ -7,8 +7,8 @@ use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until};
 use serde_json::{Value, json};
 use yrs::{Doc, Text, Transact};
 
-use super::client_group::ClientGroup;
 use super::client::{Sender, TargetDocument};
+use super::client_group::ClientGroup;
 use super::latency::SendTimes;
 use super::meter::Meter;
 
@@ -80,7 +80,13 @@ pub(crate) async fn run(targets: &[TargetDocument], plan: &Workload, meter: &Met
     })
 }
 
-async fn run_typist(mut sender: Sender, doc: Doc, sent: SendTimes, end: Instant, per_second: u32) -> TypistResult {
+async fn run_typist(
+    mut sender: Sender,
+    doc: Doc,
+    sent: SendTimes,
+    end: Instant,
+    per_second: u32,
+) -> TypistResult {
     let mut rng = Rng::from_seed(random_u64());
     let text = doc.get_or_insert_text("content");
     let start = text.len(&doc.transact());

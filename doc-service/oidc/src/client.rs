@@ -12,7 +12,7 @@ use openidconnect::{
     TokenResponse,
 };
 
-use crate::{SignInAttempt, HttpRequest, HttpResponse, BoxFuture, OidcUser, Provider, Transport};
+use crate::{BoxFuture, HttpRequest, HttpResponse, OidcUser, Provider, SignInAttempt, Transport};
 
 type Client = CoreClient<
     EndpointSet,

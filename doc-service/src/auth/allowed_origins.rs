@@ -87,7 +87,9 @@ impl AllowedOrigins {
         }
         match source.origin {
             Some(origin) if self.is_same_origin(origin, source.host) => Ok(AllowedSender::Own),
-            Some(origin) if self.origins.iter().any(|allowed| allowed == origin) => Ok(AllowedSender::Allowed),
+            Some(origin) if self.origins.iter().any(|allowed| allowed == origin) => {
+                Ok(AllowedSender::Allowed)
+            }
             Some(origin) => Err(OriginRejection::Origin(origin.to_owned())),
             // Other sites can link here.
             None if source.mode == Some("navigate") => Ok(AllowedSender::Own),
@@ -229,15 +231,23 @@ mod tests {
             let refused = OriginRejection::Origin(origin.into()).to_string();
             assert!(refused.contains(words), "{refused}");
         }
-        let source = RequestSource { host: Some("127.0.0.1:8080"), has_proxy: true, ..RequestSource::default() };
+        let source =
+            RequestSource { host: Some("127.0.0.1:8080"), has_proxy: true, ..RequestSource::default() };
         assert_eq!(allowed_origins().check(source), Err(OriginRejection::Proxy));
-        assert_eq!(AllowedOrigins { checks_host: false, ..allowed_origins() }.check(source), Ok(AllowedSender::Own));
+        assert_eq!(
+            AllowedOrigins { checks_host: false, ..allowed_origins() }.check(source),
+            Ok(AllowedSender::Own)
+        );
     }
 
     #[test]
     fn other_origins_can_link_but_not_embed() {
         let site = |site, mode| {
-            allowed_origins().check(RequestSource { site: Some(site), mode: Some(mode), ..RequestSource::default() })
+            allowed_origins().check(RequestSource {
+                site: Some(site),
+                mode: Some(mode),
+                ..RequestSource::default()
+            })
         };
         assert_eq!(site("cross-site", "navigate"), Ok(AllowedSender::Own));
         assert_eq!(site("same-origin", "no-cors"), Ok(AllowedSender::Own));

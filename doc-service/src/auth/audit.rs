@@ -56,12 +56,14 @@ impl Audit {
             (claims.author(), claims.from.clone(), document.map(DocumentId::to_string));
         let mut entry =
             AuditEntry { id: String::new(), time: 0, action, by, from, document, detail: detail.to_string() };
-        if matches!(action, AuditAction::Exported | AuditAction::SignInFailed) && !self.should_record(&entry) {
+        if matches!(action, AuditAction::Exported | AuditAction::SignInFailed) && !self.should_record(&entry)
+        {
             return;
         }
         entry.time = now_ms();
         let (client, json) = (self.client.clone(), json!(entry).to_string());
-        let add = Command::new("XADD").key(if action == AuditAction::SignInFailed { FAILURES_KEY } else { KEY });
+        let add =
+            Command::new("XADD").key(if action == AuditAction::SignInFailed { FAILURES_KEY } else { KEY });
         let add = add.arg("MAXLEN").arg("~").arg(AUDIT_ENTRIES_MAX.to_string()).arg("*").arg("e").arg(&json);
         let written = task::spawn(async move {
             if let Err(error) = client.call(add).await {

@@ -22,8 +22,8 @@ use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
 
 use super::Permissions;
-use super::claims::{Claims, AccessRole, TokenScope};
-use super::authorizer::{Auth, AccessDenied};
+use super::authorizer::{AccessDenied, Auth};
+use super::claims::{AccessRole, Claims, TokenScope};
 
 /// Interval for rechecking a link without a notification.
 const CHECK_EVERY: Duration = Duration::from_secs(10);
@@ -86,7 +86,8 @@ impl Authorization {
     /// Keeps the permissions up to date until access is lost. Returns the reason.
     pub async fn wait_revoked(&self) -> AccessDenied {
         let Claims { link, pass, expires, scope, .. } = &self.claims;
-        if link.is_none() && pass.is_none() && expires.is_none() && !matches!(scope, TokenScope::Workspace(_)) {
+        if link.is_none() && pass.is_none() && expires.is_none() && !matches!(scope, TokenScope::Workspace(_))
+        {
             return std::future::pending().await;
         }
         // From now on no change is missed. Changes since `begin` are found by the first check.

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use rustidocs_catalog::Catalog;
-use rustidocs_document::catalog::{MetaLookup, Meta, Sharing};
+use rustidocs_document::catalog::{Meta, MetaLookup, Sharing};
 use rustidocs_document::users::Access;
 use rustidocs_document::users::member::{AuditAction, MemberState};
 use rustidocs_runtime::client::{Client, ClientError};
@@ -15,9 +15,9 @@ use tokio::sync::broadcast;
 
 use super::allowed_origins::AllowedOrigins;
 use super::audit::Audit;
-use super::claims::{BadToken, Claims, AccessRole, TokenScope};
+use super::claims::{AccessRole, BadToken, Claims, TokenScope};
 use super::keys::Keys;
-use super::links::{ShareLink, Links};
+use super::links::{Links, ShareLink};
 use super::members::Members;
 use super::quota::Quotas;
 use super::scope;
@@ -109,7 +109,9 @@ impl Auth {
         let Some(keys) = &self.keys else { return Ok(claims) };
         let token = token.filter(|token| !token.is_empty()).ok_or(BadToken::Missing)?;
         let mut checked = keys.check(token, now_s());
-        if matches!(checked, Err(BadToken::Algorithm | BadToken::Signature)) && keys.fetch_missing_key(token).await {
+        if matches!(checked, Err(BadToken::Algorithm | BadToken::Signature))
+            && keys.fetch_missing_key(token).await
+        {
             checked = keys.check(token, now_s());
         }
         let entered = async {
@@ -161,13 +163,19 @@ impl Auth {
         }
         match (&claims.scope, &claims.link) {
             // Links do not cover subdocuments, because a guest could fill the disk with them.
-            (TokenScope::Document(own), Some(link)) if own == document => self.link_role(document, link).await,
+            (TokenScope::Document(own), Some(link)) if own == document => {
+                self.link_role(document, link).await
+            }
             (_, Some(_)) => Err(AccessDenied::Elsewhere),
             (_, None) => self.role_by_scope(&self.current(claims).await?, document).await,
         }
     }
 
-    async fn role_by_scope(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
+    async fn role_by_scope(
+        &self,
+        claims: &Claims,
+        document: &DocumentId,
+    ) -> Result<AccessRole, AccessDenied> {
         match &claims.scope {
             TokenScope::Everything => Ok(claims.role),
             // A subdocument belongs to its parent's workspace, regardless of where it is listed.
@@ -175,9 +183,13 @@ impl Auth {
                 MetaLookup::Document(meta) => role_in(claims, &meta).ok_or(AccessDenied::Elsewhere),
                 _ => Err(AccessDenied::Elsewhere),
             },
-            TokenScope::Documents(patterns) if patterns.iter().any(|it| it.covers(document)) => Ok(claims.role),
+            TokenScope::Documents(patterns) if patterns.iter().any(|it| it.covers(document)) => {
+                Ok(claims.role)
+            }
             TokenScope::Document(own) if scope::belongs_to(document, own) => Ok(claims.role),
-            TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
+            TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
+                Err(AccessDenied::Elsewhere)
+            }
         }
     }
 
@@ -217,14 +229,21 @@ impl Auth {
     /// # Errors
     ///
     /// [`AccessDenied::Role`] if the role is too low, and the errors of [`Self::role`].
-    pub async fn require_role(&self, claims: &Claims, document: &DocumentId, needed: AccessRole) -> Result<(), AccessDenied> {
+    pub async fn require_role(
+        &self,
+        claims: &Claims,
+        document: &DocumentId,
+        needed: AccessRole,
+    ) -> Result<(), AccessDenied> {
         require_at_least(self.role(claims, document).await?, needed)
     }
 
     /// Returns true if the caller could have deleted this document. Its links were deleted with it.
     pub fn can_restore(&self, claims: &Claims, meta: &Meta) -> bool {
         let covers = match &claims.scope {
-            TokenScope::Everything | TokenScope::Workspace(_) => return role_in(claims, meta) == Some(AccessRole::Admin),
+            TokenScope::Everything | TokenScope::Workspace(_) => {
+                return role_in(claims, meta) == Some(AccessRole::Admin);
+            }
             TokenScope::Documents(patterns) => patterns.iter().any(|pattern| pattern.covers(&meta.id)),
             TokenScope::Document(own) => claims.link.is_none() && scope::belongs_to(&meta.id, own),
             TokenScope::Metrics => false,
@@ -251,7 +270,8 @@ impl Auth {
 
     /// Returns true if the service has members and the caller can see them.
     pub fn can_view_team(&self, claims: &Claims) -> bool {
-        self.supports_links() && (claims.member().is_some() || self.require_global_role(claims, AccessRole::Admin).is_ok())
+        self.supports_links()
+            && (claims.member().is_some() || self.require_global_role(claims, AccessRole::Admin).is_ok())
     }
 
     /// Requires at least this role globally.
@@ -294,9 +314,10 @@ impl Auth {
                 self.require_role(claims, &id, AccessRole::Write).await?;
                 Ok(None)
             }
-            TokenScope::Workspace(_) | TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
-                Err(AccessDenied::Elsewhere)
-            }
+            TokenScope::Workspace(_)
+            | TokenScope::Document(_)
+            | TokenScope::Documents(_)
+            | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
         }
     }
 
@@ -306,7 +327,11 @@ impl Auth {
     ///
     /// [`AccessDenied::Elsewhere`] if the token is not for this workspace. A token for a document can also fail as
     /// in [`Self::role`].
-    pub async fn list_scope(&self, claims: &Claims, workspace: Option<String>) -> Result<ListScope, AccessDenied> {
+    pub async fn list_scope(
+        &self,
+        claims: &Claims,
+        workspace: Option<String>,
+    ) -> Result<ListScope, AccessDenied> {
         match &claims.scope {
             TokenScope::Everything => Ok(ListScope::Workspace(workspace)),
             TokenScope::Workspace(own) if workspace.as_ref().is_none_or(|workspace| workspace == own) => {
@@ -316,9 +341,10 @@ impl Auth {
                 self.require_role(claims, own, AccessRole::Read).await?;
                 Ok(ListScope::Document(own.clone()))
             }
-            TokenScope::Workspace(_) | TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
-                Err(AccessDenied::Elsewhere)
-            }
+            TokenScope::Workspace(_)
+            | TokenScope::Document(_)
+            | TokenScope::Documents(_)
+            | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
         }
     }
 
@@ -330,14 +356,17 @@ impl Auth {
     pub fn role_in_list(&self, claims: &Claims) -> Result<AccessRole, AccessDenied> {
         match claims.scope {
             TokenScope::Everything | TokenScope::Workspace(_) => Ok(claims.role),
-            TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
+            TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
+                Err(AccessDenied::Elsewhere)
+            }
         }
     }
 
     /// Returns the access reported to a client with this role in a document.
     pub fn access(&self, claims: &Claims, role: AccessRole) -> Access {
         let name = claims.identity.as_ref().and_then(|identity| identity.name.clone());
-        let (member, links) = (claims.member().map(str::to_owned), role == AccessRole::Admin && self.supports_links());
+        let (member, links) =
+            (claims.member().map(str::to_owned), role == AccessRole::Admin && self.supports_links());
         Access { role, name, expires: claims.expires, links, member, team: self.can_view_team(claims) }
     }
 
@@ -406,7 +435,11 @@ pub fn role_in(claims: &Claims, meta: &Meta) -> Option<AccessRole> {
     match (&claims.scope, &meta.sharing) {
         (TokenScope::Everything, _) => Some(claims.role),
         // A subdocument inherits its parent's permissions.
-        (TokenScope::Workspace(own), _) if *own != meta.workspace || scope::outermost(&meta.id) != meta.id => None,
+        (TokenScope::Workspace(own), _)
+            if *own != meta.workspace || scope::outermost(&meta.id) != meta.id =>
+        {
+            None
+        }
         (TokenScope::Workspace(_), Some(sharing)) if claims.role != AccessRole::Admin => sharing
             .role_of(claims.member())
             .map(|role| if claims.role < AccessRole::Write { role.min(claims.role) } else { role }),

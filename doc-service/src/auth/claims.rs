@@ -5,8 +5,8 @@
 //! A workspace token covers the documents listed in that workspace. It can create documents, but the service
 //! assigns their ids.
 
-use rustidocs_document::users::Author;
 pub use rustidocs_document::users::AccessRole;
+use rustidocs_document::users::Author;
 use rustidocs_document::users::member::TeamMember;
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
@@ -116,8 +116,8 @@ impl Claims {
     /// [`BadToken::Claim`] if a claim is missing or invalid, [`BadToken::Early`] or [`BadToken::Expired`] if
     /// the token is not valid at `now_s`.
     pub fn read(raw_claims: &RawClaims, now_s: u64) -> Result<Claims, BadToken> {
-        let role =
-            string_claim(raw_claims, "role", "role must be a string")?.ok_or(BadToken::Claim("role is missing"))?;
+        let role = string_claim(raw_claims, "role", "role must be a string")?
+            .ok_or(BadToken::Claim("role is missing"))?;
         let role = role.parse().map_err(|_| BadToken::Claim("role must be read, comment, write or admin"))?;
         let name = validate_user(string_claim(raw_claims, "name", "name must be a string")?)?;
         let id = validate_user(string_claim(raw_claims, "sub", "sub must be a string")?)?;
@@ -168,7 +168,9 @@ impl Claims {
             TokenScope::Metrics => ("metrics", json!(true)),
             TokenScope::Workspace(workspace) => ("workspace", json!(workspace)),
             TokenScope::Document(id) => ("document", json!(id.as_str())),
-            TokenScope::Documents(patterns) => ("documents", patterns.iter().map(Pattern::to_string).collect()),
+            TokenScope::Documents(patterns) => {
+                ("documents", patterns.iter().map(Pattern::to_string).collect())
+            }
         };
         raw_claims.insert(name.to_owned(), value);
         raw_claims.insert("role".to_owned(), json!(self.role));
@@ -202,7 +204,9 @@ fn scope(raw_claims: &RawClaims) -> Result<TokenScope, BadToken> {
         (None, Some(patterns), None, false) => Ok(TokenScope::Documents(patterns)),
         (None, None, Some(workspace), false) if !workspace.is_empty() => Ok(TokenScope::Workspace(workspace)),
         (None, None, None, true) => Ok(TokenScope::Everything),
-        (None, None, None, false) if raw_claims.get("metrics") == Some(&json!(true)) => Ok(TokenScope::Metrics),
+        (None, None, None, false) if raw_claims.get("metrics") == Some(&json!(true)) => {
+            Ok(TokenScope::Metrics)
+        }
         _ => Err(BadToken::Claim("exactly one of document, documents, workspace or everything is required")),
     }
 }
@@ -215,7 +219,11 @@ fn patterns(raw_claims: &RawClaims) -> Result<Option<Vec<Pattern>>, BadToken> {
     patterns.map(Some).ok_or(BadToken::Claim("documents must be a list of ids or prefixes such as project/*"))
 }
 
-fn string_claim(raw_claims: &RawClaims, name: &str, otherwise: &'static str) -> Result<Option<String>, BadToken> {
+fn string_claim(
+    raw_claims: &RawClaims,
+    name: &str,
+    otherwise: &'static str,
+) -> Result<Option<String>, BadToken> {
     match raw_claims.get(name) {
         None | Some(Value::Null) => Ok(None),
         Some(Value::String(text)) => Ok(Some(text.clone())),

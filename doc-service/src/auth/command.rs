@@ -6,8 +6,8 @@ use clap::{ArgGroup, Args};
 use shared::names::DocumentId;
 use url::Url;
 
-use super::claims::{Claims, Identity, TokenScope, is_valid_user};
 use super::authorizer::now_s;
+use super::claims::{Claims, Identity, TokenScope, is_valid_user};
 use super::keys::Keys;
 use super::scope::Pattern;
 use super::{AccessRole, address, lifetime};
@@ -35,13 +35,13 @@ pub struct TokenFlags {
     #[arg(long, default_value = "read")]
     role: AccessRole,
     /// The user's display name
-    #[arg(long, value_parser = person)]
+    #[arg(long, value_parser = parse_user)]
     name: Option<String>,
     /// A stable id for the user
-    #[arg(long, value_parser = person)]
+    #[arg(long, value_parser = parse_user)]
     id: Option<String>,
     /// Token lifetime, such as 90m, 12h, 7d or 4w. Default: never expires
-    #[arg(long, value_name = "TIME", value_parser = lifetime::seconds)]
+    #[arg(long, value_name = "TIME", value_parser = lifetime::parse_seconds)]
     expires: Option<u64>,
     /// The service's secret file
     #[arg(long, env = "RUSTIDOCS_SECRET_FILE", value_name = "FILE")]

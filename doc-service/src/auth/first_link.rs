@@ -25,7 +25,8 @@ pub async fn announce(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted:
             let account = team.add("Administrator", None, AccessRole::Admin, MemberState::Invited)?;
             Ok(account.issue(MemberCredential::for_days(INVITATION_DAYS, true)))
         };
-        let token = auth.sign_credential(&auth.members.update(invite).await?).ok_or("no secret is configured")?;
+        let token =
+            auth.sign_credential(&auth.members.update(invite).await?).ok_or("no secret is configured")?;
         let scheme = if encrypted { "https" } else { "http" };
         let link = format!("{scheme}://{}{}\n", host(auth, listen), address::invitation(&token));
         // A link from an earlier secret no longer works.

@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::TestDir;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::auth::claims::{Identity, AccessRole, TokenScope};
+use crate::auth::claims::{AccessRole, Identity, TokenScope};
 use crate::auth::public_key::ED25519_DER;
 
 const SECRET: &str = "0123456789abcdef0123456789abcdef";

@@ -10,7 +10,7 @@ use serde_json::json;
 use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 
-use super::claims::{Claims, AccessRole};
+use super::claims::{AccessRole, Claims};
 
 /// A link to a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -39,7 +39,12 @@ impl ShareLink {
     pub fn created_by(self, maker: &Claims) -> ShareLink {
         let end = maker.expires.filter(|_| maker.member().is_none());
         let expires = self.expires.into_iter().chain(end).min();
-        ShareLink { expires, by_member: maker.member().map(str::to_owned), by_link: maker.link.clone(), ..self }
+        ShareLink {
+            expires,
+            by_member: maker.member().map(str::to_owned),
+            by_link: maker.link.clone(),
+            ..self
+        }
     }
 }
 
@@ -91,7 +96,11 @@ impl Links {
     /// # Errors
     ///
     /// [`ClientError`] if the cluster is unreachable or rejects the command.
-    pub async fn add(&self, document: &DocumentId, link: ShareLink) -> Result<Option<ShareLink>, ClientError> {
+    pub async fn add(
+        &self,
+        document: &DocumentId,
+        link: ShareLink,
+    ) -> Result<Option<ShareLink>, ClientError> {
         if self.list(document, link.created).await?.len() >= DOCUMENT_LINKS_MAX {
             return Ok(None);
         }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rustidocs_document::users::member::{TeamMember, MemberState};
+use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use serde::de::DeserializeOwned;
@@ -89,7 +89,11 @@ impl Members {
     /// # Errors
     ///
     /// The cluster request fails.
-    pub async fn find(&self, id: &str, pass: &str) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
+    pub async fn find(
+        &self,
+        id: &str,
+        pass: &str,
+    ) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
         let found =
             self.0.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(format!("{id}/{pass}"))).await?;
         let Some([account, pass]) = found.elements() else { return Ok(None) };

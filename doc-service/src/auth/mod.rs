@@ -20,10 +20,10 @@ pub mod address;
 pub mod allowed_origins;
 pub mod audit;
 pub mod authorization;
+pub mod authorizer;
 pub mod claims;
 pub mod command;
 pub mod first_link;
-pub mod authorizer;
 pub mod jwks;
 pub mod keys;
 pub mod lifetime;
@@ -38,10 +38,10 @@ pub mod sign_in;
 mod signature;
 
 pub use authorization::Authorization;
-pub use claims::{Claims, Identity, AccessRole};
-pub use authorizer::{Auth, AccessDenied};
+pub use authorizer::{AccessDenied, Auth};
+pub use claims::{AccessRole, Claims, Identity};
 pub use keys::{BadKey, Keys};
-pub use permits::{PoolPermit, PermitPool};
+pub use permits::{PermitPool, PoolPermit};
 
 /// An open connection's permissions for its document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -73,7 +73,8 @@ mod tests {
 
     #[test]
     fn user_waiting_for_own_share_does_not_block_others() {
-        let (places, ana, ben) = (PermitPool::new(3, 2), || Some("ana".to_owned()), || Some("ben".to_owned()));
+        let (places, ana, ben) =
+            (PermitPool::new(3, 2), || Some("ana".to_owned()), || Some("ben".to_owned()));
         let first = places.try_acquire(ana()).unwrap();
         assert!(!first.is_contended());
         let _second = places.try_acquire(ana()).unwrap();

@@ -97,7 +97,7 @@ impl Drop for QuotaPermit {
 
 #[cfg(test)]
 mod tests {
-    use super::super::claims::{Identity, AccessRole, TokenScope};
+    use super::super::claims::{AccessRole, Identity, TokenScope};
     use super::*;
 
     fn user_claims(id: Option<&str>, name: &str) -> Claims {
@@ -123,8 +123,9 @@ mod tests {
             let refused = quotas.acquire(claims, sheet).unwrap_err();
             assert!(refused.message().starts_with(&format!("too many {what} using your link")), "{refused}");
         };
-        let mut permits: Vec<_> =
-            (0..PERSON_SHEETS_MAX).map(|number| quotas.acquire(&ana, Some(&sheet(number))).unwrap()).collect();
+        let mut permits: Vec<_> = (0..PERSON_SHEETS_MAX)
+            .map(|number| quotas.acquire(&ana, Some(&sheet(number))).unwrap())
+            .collect();
         refused(&again, Some(&sheet(PERSON_SHEETS_MAX)), "open spreadsheets");
         let more = 1..PERSON_SHEET_VIEWERS_MAX;
         permits.extend(more.map(|_| quotas.acquire(&ana, Some(&sheet(0))).unwrap()));
@@ -142,7 +143,8 @@ mod tests {
     fn quotas_do_not_apply_without_tokens() {
         let quotas = Arc::new(Quotas::default());
         let everybody = Claims::unrestricted();
-        let permits: Vec<_> = (0..=PERSON_CONNECTIONS_MAX).map(|_| quotas.acquire(&everybody, None)).collect();
+        let permits: Vec<_> =
+            (0..=PERSON_CONNECTIONS_MAX).map(|_| quotas.acquire(&everybody, None)).collect();
         assert!(permits.iter().all(Result::is_ok));
     }
 }

@@ -149,7 +149,8 @@ impl AuthSettings {
             return Err(bad(name, &value, why.to_owned()));
         }
         let origin = |text: &String| {
-            allowed_origins::normalize_origin(text).map_err(|error| bad("--allow-origin", text, error.to_string()))
+            allowed_origins::normalize_origin(text)
+                .map_err(|error| bad("--allow-origin", text, error.to_string()))
         };
         let origins = flags.allow_origin.iter().map(origin).collect::<Result<_, _>>()?;
         let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '@', ' ']);

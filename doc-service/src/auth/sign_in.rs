@@ -5,17 +5,17 @@ use std::io;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::{Request, Response};
-use rustidocs_document::users::member::{AuditAction, TeamMember, MemberState};
-use rustidocs_oidc::{HttpRequest, HttpResponse, BoxFuture, OidcUser, Provider};
+use rustidocs_document::users::member::{AuditAction, MemberState, TeamMember};
+use rustidocs_oidc::{BoxFuture, HttpRequest, HttpResponse, OidcUser, Provider};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{JWKS_BYTES_MAX, SESSION_DAYS};
 
-use super::claims::{BadToken, is_valid_user};
 use super::authorizer::now_s;
+use super::claims::{BadToken, is_valid_user};
 use super::jwks::JwksSource;
-use super::members::{MemberError, MemberCredential, Team};
-use super::{Auth, Claims, AccessDenied, AccessRole};
+use super::members::{MemberCredential, MemberError, Team};
+use super::{AccessDenied, AccessRole, Auth, Claims};
 use crate::runtime::fetch::{Failure, FetchResponse, fetch};
 
 /// Timeout for one request to the identity provider.
@@ -32,7 +32,10 @@ pub struct OidcSettings {
 
 impl Auth {
     /// Signs a credential's token. Returns `None` without a secret.
-    pub fn sign_credential(&self, (member, id, pass): &(TeamMember, String, MemberCredential)) -> Option<String> {
+    pub fn sign_credential(
+        &self,
+        (member, id, pass): &(TeamMember, String, MemberCredential),
+    ) -> Option<String> {
         self.sign(
             &Claims { pass: Some(id.clone()), expires: pass.expires, ..Claims::unrestricted() }
                 .with_member(member),
@@ -44,7 +47,11 @@ impl Auth {
     /// # Errors
     ///
     /// The invitation is invalid or already used, or the cluster request fails.
-    pub async fn accept_invitation(&self, invitation: &str, from: String) -> Result<(TeamMember, String), AccessDenied> {
+    pub async fn accept_invitation(
+        &self,
+        invitation: &str,
+        from: String,
+    ) -> Result<(TeamMember, String), AccessDenied> {
         let claims =
             self.keys.as_ref().ok_or(BadToken::Used).and_then(|keys| keys.check(invitation, now_s()));
         let exchange = |team: &mut Team| {
@@ -88,7 +95,12 @@ impl Auth {
         Ok(self.complete_sign_in(self.members.update(issue).await?, from, "identity provider").await)
     }
 
-    async fn complete_sign_in(&self, issued: (TeamMember, String, MemberCredential), from: String, way: &str) -> (TeamMember, String) {
+    async fn complete_sign_in(
+        &self,
+        issued: (TeamMember, String, MemberCredential),
+        from: String,
+        way: &str,
+    ) -> (TeamMember, String) {
         self.audit
             .record(
                 &Claims { from, ..Claims::unrestricted() }.with_member(&issued.0),

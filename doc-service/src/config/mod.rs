@@ -6,5 +6,5 @@ pub mod invitation;
 mod settings;
 
 pub use crate::auth::settings::{AuthFlags, AuthSettings, SECRET_FILE};
-pub use flags::{AdminTask, EndpointFlags, ServerFlags, StorageFlags, CliTask};
+pub use flags::{AdminTask, CliTask, EndpointFlags, ServerFlags, StorageFlags};
 pub use settings::{CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings};

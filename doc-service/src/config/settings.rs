@@ -209,7 +209,9 @@ mod tests {
     use super::*;
 
     fn settings(line: &str) -> Result<ServerSettings, BadSettings> {
-        ServerSettings::new(ServerFlags::try_parse_from(["server"].into_iter().chain(line.split_whitespace())).unwrap())
+        ServerSettings::new(
+            ServerFlags::try_parse_from(["server"].into_iter().chain(line.split_whitespace())).unwrap(),
+        )
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::text::{self, Delta, VisibleText};
 use rustidocs_document::{
-    ApplyOutcome, BadUpdate, Document, DocumentOptions, DocumentKind, READ_ONLY_CLIENT, TextDocument,
+    ApplyOutcome, BadUpdate, Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, TextDocument,
 };
 use rustidocs_runtime::rng;
 use rustidocs_sheet::SheetDocument;

@@ -19,7 +19,7 @@ pub mod view;
 use std::sync::Arc;
 
 use calls::queue::CallQueues;
-use calls::{CallResponse, ApiCall, Problem};
+use calls::{ApiCall, CallResponse, Problem};
 use registry::Registry;
 use shared::names::DocumentId;
 use view::tabs::BrowserTabs;
@@ -39,7 +39,11 @@ pub struct Replicas {
 impl Replicas {
     /// Creates the entry point. From now on, saves take formula values from replicas.
     pub fn new(service: Arc<Service>) -> Replicas {
-        Replicas { registry: Registry::new(service), pages: BrowserTabs::default(), calls: CallQueues::default() }
+        Replicas {
+            registry: Registry::new(service),
+            pages: BrowserTabs::default(),
+            calls: CallQueues::default(),
+        }
     }
 
     /// The service that the documents belong to.

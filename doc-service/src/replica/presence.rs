@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use rustidocs_document::users::colors::assign_distinct_colors;
 use rustidocs_document::users::collaborator::Collaborator;
-use rustidocs_document::users::presence::{Presence, SheetCursor, PresenceUser};
+use rustidocs_document::users::colors::assign_distinct_colors;
+use rustidocs_document::users::presence::{Presence, PresenceUser, SheetCursor};
 use rustidocs_runtime::rng;
-use shared::protocol::awareness::{self, Awareness, RENEW_MS, AwarenessEntry};
+use shared::protocol::awareness::{self, Awareness, AwarenessEntry, RENEW_MS};
 use shared::protocol::lib0::NUMBER_MAX;
 use shared::protocol::state_vector::ClientId;
 
@@ -55,7 +55,10 @@ impl Collaborators {
     /// Adds a browser. Returns its Yjs client id.
     pub(crate) fn join(&mut self, person: Collaborator) -> ClientId {
         let client = rng::random_u64() & NUMBER_MAX;
-        self.own.insert(client, LocalAwareness { clock: 0, state: UserPresence { person, cursor: None }, said_ms: None });
+        self.own.insert(
+            client,
+            LocalAwareness { clock: 0, state: UserPresence { person, cursor: None }, said_ms: None },
+        );
         self.changed = true;
         client
     }
@@ -124,7 +127,11 @@ impl Collaborators {
         }
         let reports: Vec<AwarenessEntry<'_>> = said
             .iter()
-            .map(|(client, clock, state)| AwarenessEntry { client: *client, clock: *clock, state: &state[..] })
+            .map(|(client, clock, state)| AwarenessEntry {
+                client: *client,
+                clock: *clock,
+                state: &state[..],
+            })
             .collect();
         (!reports.is_empty()).then(|| awareness::encode(&reports))
     }
@@ -136,7 +143,9 @@ impl Collaborators {
         }
         let own = self.own.iter().map(|(client, own)| (*client, own.state.clone()));
         self.listed = own.chain(self.decoded.iter().cloned()).collect();
-        assign_distinct_colors(self.listed.iter_mut().map(|(client, present)| (*client, &mut present.person)).collect());
+        assign_distinct_colors(
+            self.listed.iter_mut().map(|(client, present)| (*client, &mut present.person)).collect(),
+        );
         self.listed.sort_by(|(a, one), (b, other)| (&one.person.name, a).cmp(&(&other.person.name, b)));
         self.lists_at_ms = now_ms + LIST_EVERY_MS + LIST_EVERY_PER_PERSON_MS * self.listed.len() as u64;
         self.changed = false;

@@ -7,7 +7,7 @@ use dashmap::DashMap;
 use dashmap::mapref::entry::Entry;
 use rustidocs_document::catalog::MetaLookup;
 use rustidocs_document::users::Author;
-use rustidocs_document::{DocumentOptions, DocumentKind};
+use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::task::spawn;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{REPLICAS_MAX, SHEET_INBOX_MESSAGES_MAX};
@@ -81,7 +81,9 @@ impl Registry {
     ) -> Result<Viewer, CloseReason> {
         let found = self.service.catalog.find(id).await;
         let replica = match found.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
-            MetaLookup::Document(meta) if meta.kind == DocumentKind::Sheet => self.start(id, meta.options())?,
+            MetaLookup::Document(meta) if meta.kind == DocumentKind::Sheet => {
+                self.start(id, meta.options())?
+            }
             MetaLookup::Document(_) => {
                 return Err(CloseReason::BadAddress("this document is not a spreadsheet".into()));
             }
@@ -134,7 +136,11 @@ impl Registry {
         state.await.ok()?
     }
 
-    fn start(self: &Arc<Self>, id: &DocumentId, options: DocumentOptions) -> Result<ReplicaHandle, CloseReason> {
+    fn start(
+        self: &Arc<Self>,
+        id: &DocumentId,
+        options: DocumentOptions,
+    ) -> Result<ReplicaHandle, CloseReason> {
         let is_full = self.replicas.len() >= REPLICAS_MAX;
         match self.replicas.entry(id.clone()) {
             Entry::Occupied(known) if !known.get().inbox.is_closed() => Ok(known.get().clone()),

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use rustidocs_document::users::Author;
 use rustidocs_document::update::Update;
+use rustidocs_document::users::Author;
 use rustidocs_document::{BadUpdate, Document, validate};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
@@ -20,8 +20,8 @@ use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
 use crate::room::save::load::Size;
 use crate::room::size::NO_MEMORY;
-use crate::room::{ValidatedEdit, RoomQuery, RoomRequest};
-use crate::runtime::outbox::{CloseReason, Extras, OutboxFrame, Outbox, WriterAction};
+use crate::room::{RoomQuery, RoomRequest, ValidatedEdit};
+use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
 use crate::service::Service;
 use crate::store::memory::Reservation;
 
@@ -165,7 +165,8 @@ impl RoomConnection {
         let (to_room, requests) = mpsc::channel(SHEET_OUTGOING_MAX);
         task::spawn(forward_to_room(member, requests, outbox.clone()));
         let connection = RoomConnection { outbox, received, to_room };
-        let first = [Outgoing::Request(RoomRequest::SpeakForMany), Outgoing::Question(RoomQuery::Missing(known))];
+        let first =
+            [Outgoing::Request(RoomRequest::SpeakForMany), Outgoing::Question(RoomQuery::Missing(known))];
         for outgoing in first {
             // A new queue cannot be full.
             let _ = connection.to_room.try_send(outgoing);

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use rustidocs_document::DocumentOptions;
-use rustidocs_document::users::Author;
 use rustidocs_document::text::Delta;
-use rustidocs_document::update::{UpdateLimits, UpdateChunks};
+use rustidocs_document::update::{UpdateChunks, UpdateLimits};
+use rustidocs_document::users::Author;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant, sleep_until};
 use shared::limits::{PIECE_BYTES, PROGRAM_WAITING_MAX};
@@ -17,9 +17,11 @@ use shared::names::DocumentId;
 use shared::protocol::StateVector;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
-use super::content::{ReplicaContent, MergeResult};
+use super::content::{MergeResult, ReplicaContent};
 use super::events::feed::Feed;
-use super::room_connection::{LoadedDocument, Outgoing, ReplicaMemory, RoomConnection, RoomEvent, load, rejoin};
+use super::room_connection::{
+    LoadedDocument, Outgoing, ReplicaMemory, RoomConnection, RoomEvent, load, rejoin,
+};
 use super::view::browsers::{BrowserScheduler, FromBrowser};
 use crate::room::RoomRequest;
 use crate::room::request::NOTHING;

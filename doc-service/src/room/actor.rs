@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::DocumentOptions;
 use rustidocs_runtime::client::document::{DocumentClient, LogId};
-use rustidocs_runtime::client::{ClientError, SubscriptionEvent, Subscription};
+use rustidocs_runtime::client::{ClientError, Subscription, SubscriptionEvent};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until};
 use shared::limits::{OUTBOX_BYTES_MAX, ROOM_BATCH_MESSAGES};
@@ -16,9 +16,9 @@ use shared::protocol::Message;
 use tokio::sync::{mpsc, oneshot};
 
 use super::message::RoomMessage;
-use super::publications::{PublishOutcome, Publications};
-use super::queries::{QueryQueue, PendingQuery};
-use super::save_coordinator::{SaveEvent, SaveCoordinator};
+use super::publications::{Publications, PublishOutcome};
+use super::queries::{PendingQuery, QueryQueue};
+use super::save_coordinator::{SaveCoordinator, SaveEvent};
 use super::state::{Effects, Room, TICK};
 use super::{Context, ParticipantId};
 use crate::auth::quota::QuotaPermit;
@@ -192,7 +192,9 @@ impl Actor {
         match wake {
             Wake::Event(event) => self.receive(event, now, &mut out).await?,
             Wake::Arrived(PublishOutcome::Edit(Ok(_))) => {}
-            Wake::Arrived(PublishOutcome::Edit(Err(error))) => return Err(RoomExit::cluster_unavailable(&error)),
+            Wake::Arrived(PublishOutcome::Edit(Err(error))) => {
+                return Err(RoomExit::cluster_unavailable(&error));
+            }
             Wake::Arrived(PublishOutcome::Saved(publication)) => self.room.confirm_saved(publication, now),
             Wake::Save(wake) => self.on_save(wake, now, &mut out).await?,
             Wake::Asked(messages) => {
@@ -226,12 +228,19 @@ impl Actor {
     }
 
     /// Handles this event and all others already received, so a burst is relayed as one batch.
-    async fn receive(&mut self, first: Option<SubscriptionEvent>, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
+    async fn receive(
+        &mut self,
+        first: Option<SubscriptionEvent>,
+        now: Instant,
+        out: &mut Effects,
+    ) -> Result<(), RoomExit> {
         let mut payloads: Vec<Bytes> = Vec::new();
         let mut next = match first {
             Some(event) => Some(event),
             None => {
-                return Err(RoomExit::Closed(CloseReason::ClusterAway("lost the channel subscription".into())));
+                return Err(RoomExit::Closed(CloseReason::ClusterAway(
+                    "lost the channel subscription".into(),
+                )));
             }
         };
         while let Some(event) = next {
@@ -267,7 +276,12 @@ impl Actor {
         Ok(())
     }
 
-    fn handle_message(&mut self, message: RoomMessage, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
+    fn handle_message(
+        &mut self,
+        message: RoomMessage,
+        now: Instant,
+        out: &mut Effects,
+    ) -> Result<(), RoomExit> {
         match message {
             RoomMessage::Join { outbox, wants_saved, reply } => {
                 let joined = self.room.join(outbox, wants_saved);
@@ -331,7 +345,9 @@ impl Actor {
         out.broken |= now >= self.reload_after && self.room.is_overflowed();
         if self.channel_lost_at.is_some_and(|since| now.saturating_duration_since(since) >= CHANNEL_LOST_MAX)
         {
-            return Err(RoomExit::Closed(CloseReason::ClusterAway("the document channel is unreachable".into())));
+            return Err(RoomExit::Closed(CloseReason::ClusterAway(
+                "the document channel is unreachable".into(),
+            )));
         }
         self.room.tick(now, out);
         let is_unused = self.room.participants().is_empty()

@@ -60,7 +60,11 @@ mod tests {
         let state = r#"{"user":{"id":"boss","name":"Boss"}}"#;
         for (name, wanted) in [(None, "Boss"), (Some("Ben".to_owned()), "Ben")] {
             let mut authorship = Authorship::new(Author { name, ..Author::default() });
-            authorship.update_from_awareness(&awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]));
+            authorship.update_from_awareness(&awareness::encode(&[AwarenessEntry {
+                client: 5,
+                clock: 1,
+                state,
+            }]));
             assert_eq!(authorship.encoded(), format!(r#"{{"name":"{wanted}"}}"#));
         }
     }

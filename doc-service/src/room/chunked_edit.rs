@@ -4,11 +4,11 @@
 use std::iter::Peekable;
 
 use bytes::Bytes;
-use rustidocs_document::update::{UpdateLimits, UpdateChunks, Update};
+use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::{BadUpdate, validate};
 use shared::limits::{MESSAGE_BYTES_MAX, PIECE_BYTES};
 
-use crate::room::{ValidatedEdit, RoomRequest};
+use crate::room::{RoomRequest, ValidatedEdit};
 use crate::runtime::outbox::CloseReason;
 
 /// The requests that make up a large edit.
@@ -28,10 +28,11 @@ impl ChunkedEdit {
     /// The update is invalid. None of it has reached the room.
     pub fn split(update: Bytes, is_answer: bool) -> Result<ChunkedEdit, CloseReason> {
         let weight_left = weight(&update, is_answer);
-        let pieces = UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES).map_err(|bad| match bad {
-            BadUpdate::TooLong(_) => CloseReason::TooBig("a value in the message", MESSAGE_BYTES_MAX),
-            bad => CloseReason::Refused(bad.to_string()),
-        })?;
+        let pieces =
+            UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES).map_err(|bad| match bad {
+                BadUpdate::TooLong(_) => CloseReason::TooBig("a value in the message", MESSAGE_BYTES_MAX),
+                bad => CloseReason::Refused(bad.to_string()),
+            })?;
         Ok(ChunkedEdit { pieces: pieces.peekable(), weight_left, is_answer })
     }
 }

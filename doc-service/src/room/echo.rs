@@ -4,7 +4,7 @@
 //! thus usually has deletions but nothing new.
 
 use rustidocs_document::Document;
-use rustidocs_document::update::{UpdateLimits, DeleteRange, Update};
+use rustidocs_document::update::{DeleteRange, Update, UpdateLimits};
 
 /// Returns true if the document already contains the whole update.
 pub(super) fn is_known(document: &Document, update: &[u8]) -> bool {

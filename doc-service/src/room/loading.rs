@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use rustidocs_document::{Document, DocumentOptions, DocumentKind};
+use rustidocs_document::{Document, DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId, OpenedDocument, StoredState};
 use rustidocs_runtime::time::Instant;
 use shared::names::DocumentId;
@@ -29,7 +29,9 @@ impl Actor {
                 MetaLookup::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
             };
         let OpenedDocument { document_client, subscription, content } =
-            DocumentClient::open(&context.client, &id).await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
+            DocumentClient::open(&context.client, &id)
+                .await
+                .map_err(|error| RoomExit::cluster_unavailable(&error))?;
         let (position, covers) = (content.position, log_position(&content));
         let weighed = load::measure(&context.memory, content).await?;
         let size = DocumentSize::new(context.memory.reserve(), weighed.state, weighed.log);
@@ -63,8 +65,11 @@ impl Actor {
 
     /// Reads the log after the last entry that the document is known to have.
     pub(super) async fn read_log(&mut self) -> Result<Effects, RoomExit> {
-        let content =
-            self.document_client.read_log_since(self.position).await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
+        let content = self
+            .document_client
+            .read_log_since(self.position)
+            .await
+            .map_err(|error| RoomExit::cluster_unavailable(&error))?;
         if content.state.is_some() || !content.entries.is_empty() {
             self.load().await?;
         }
@@ -84,7 +89,8 @@ impl Actor {
     /// different edits share an id, the first wins.
     pub(super) async fn reload(&mut self) -> Result<Effects, RoomExit> {
         self.context.metrics.rebuilt_total.inc();
-        let mut content = self.document_client.load().await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
+        let mut content =
+            self.document_client.load().await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
         let (position, covers) = (content.position, log_position(&content));
         let mut out = Effects::default();
         if let Some(state) = &content.state {
@@ -133,6 +139,8 @@ async fn merge(
     content: CatchUp,
 ) -> Result<Document, RoomExit> {
     let loaded = context.memory.with_copy(weight, move || load::merge(options, content)).await??;
-    load::remove_bad_entries(&context.client, id, &loaded.culprits).await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
+    load::remove_bad_entries(&context.client, id, &loaded.culprits)
+        .await
+        .map_err(|error| RoomExit::cluster_unavailable(&error))?;
     Ok(loaded.document)
 }

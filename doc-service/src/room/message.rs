@@ -50,7 +50,9 @@ impl RoomMessage {
     /// Returns true if handling the message needs more than the document's stored bytes.
     pub(super) fn needs_document(&self) -> bool {
         match self {
-            RoomMessage::Request(_, request) => matches!(request, RoomRequest::Edit(_) | RoomRequest::Offline(_)),
+            RoomMessage::Request(_, request) => {
+                matches!(request, RoomRequest::Edit(_) | RoomRequest::Offline(_))
+            }
             RoomMessage::Ask(_, RoomQuery::Missing(known), _) => !known.is_empty(),
             RoomMessage::Ask(_, RoomQuery::Echo(_), _) => true,
             _ => false,

@@ -26,11 +26,11 @@
 
 mod actor;
 pub mod authorship;
+pub mod chunked_edit;
 mod echo;
 pub mod in_flight;
 mod lifecycle;
 mod loading;
-pub mod chunked_edit;
 pub mod message;
 pub mod participants;
 pub mod presence;
@@ -49,7 +49,7 @@ use std::sync::Arc;
 pub use lifecycle::run;
 pub use message::RoomMessage;
 pub use participants::ParticipantId;
-pub use request::{ValidatedEdit, RoomQuery, RoomRequest};
+pub use request::{RoomQuery, RoomRequest, ValidatedEdit};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::time::Duration;
 pub use state::{Effects, Room};

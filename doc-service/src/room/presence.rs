@@ -26,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use serde::de::IgnoredAny;
 use shared::limits::{AWARENESS_CLIENTS_MAX, CONNECTION_PRESENCES_MAX};
-use shared::protocol::awareness::{self, Awareness, AwarenessError, AwarenessEntry};
+use shared::protocol::awareness::{self, Awareness, AwarenessEntry, AwarenessError};
 use shared::protocol::lib0::NUMBER_MAX;
 use shared::protocol::state_vector::ClientId;
 
@@ -110,7 +110,8 @@ impl RoomPresence {
                 Decision::Published => published.push(report.clone()),
                 Decision::Raised => {
                     published.push(report.clone());
-                    answer.push(AwarenessEntry { clock: (report.clock + 1).min(NUMBER_MAX), ..report.clone() });
+                    answer
+                        .push(AwarenessEntry { clock: (report.clock + 1).min(NUMBER_MAX), ..report.clone() });
                 }
                 Decision::Gone(clock) => answer.push(gone(clock)),
                 Decision::CheckOwner(owner) => check_alive = Some(owner),

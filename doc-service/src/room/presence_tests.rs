@@ -32,11 +32,18 @@ fn with_ana() -> RoomPresence {
 fn connected_client_cannot_be_impersonated() {
     let mut presence = with_ana();
     for state in ["{}", "null"] {
-        assert_eq!(presence.announce(MALLORY, &awareness_update(5, NUMBER_MAX, state)), AwarenessOutcome::default());
+        assert_eq!(
+            presence.announce(MALLORY, &awareness_update(5, NUMBER_MAX, state)),
+            AwarenessOutcome::default()
+        );
     }
     let both = [(5, NUMBER_MAX), (6, 2)].map(|(client, clock)| AwarenessEntry { client, clock, state: "{}" });
     let both = awareness::encode(&both).into();
-    assert_eq!(presence.announce(MALLORY, &both).publish, Some(awareness_update(6, 2, "{}")), "its own client only");
+    assert_eq!(
+        presence.announce(MALLORY, &both).publish,
+        Some(awareness_update(6, 2, "{}")),
+        "its own client only"
+    );
     let moved = awareness_update(5, 2, "{\"a\":1}");
     assert_eq!(presence.announce(ANA, &moved).publish, Some(moved.clone()));
 }
@@ -51,12 +58,18 @@ fn client_id_is_owned_before_announcement_is_echoed() {
 #[test]
 fn new_and_returning_clients_get_a_fresh_clock() {
     let mut presence = RoomPresence::default();
-    assert_eq!(presence.announce(ANA, &awareness_update(5, 0, "{}")).answer, Some(awareness_update(5, 1, "{}")));
+    assert_eq!(
+        presence.announce(ANA, &awareness_update(5, 0, "{}")).answer,
+        Some(awareness_update(5, 1, "{}"))
+    );
     let moved = awareness_update(5, 1, "{}");
     assert_eq!(published(&mut presence, ANA, &moved), Some(moved));
     assert_eq!(presence.leave(ANA, 1), Some(awareness_update(5, 1, "null")));
     // It reconnects with its old clock.
-    assert_eq!(presence.announce(ANA_AGAIN, &awareness_update(5, 1, "{}")).answer, Some(awareness_update(5, 2, "{}")));
+    assert_eq!(
+        presence.announce(ANA_AGAIN, &awareness_update(5, 1, "{}")).answer,
+        Some(awareness_update(5, 2, "{}"))
+    );
     let back = awareness_update(5, 2, "{}");
     assert_eq!(published(&mut presence, ANA_AGAIN, &back), Some(back));
     assert!(!presence.is_empty());
@@ -72,8 +85,16 @@ fn disconnect_removes_owned_clients_and_their_latest_states() {
     presence.apply_remote(&last, 1).unwrap();
     assert_eq!(presence.encode_clients(&[5]), awareness_update(5, 2, "null"), "it was on its way and is old");
     let echo = presence.announce(MALLORY, &awareness_update(5, 1, "{}"));
-    assert_eq!((echo.publish, echo.answer), (None, Some(awareness_update(5, 2, "null"))), "a late echo is corrected");
-    assert_eq!(presence.leave(MALLORY, 1), Some(awareness_update(6, 1, "null")), "what it echoed was never its own");
+    assert_eq!(
+        (echo.publish, echo.answer),
+        (None, Some(awareness_update(5, 2, "null"))),
+        "a late echo is corrected"
+    );
+    assert_eq!(
+        presence.leave(MALLORY, 1),
+        Some(awareness_update(6, 1, "null")),
+        "what it echoed was never its own"
+    );
 }
 
 #[test]
@@ -90,9 +111,16 @@ fn reconnect_triggers_liveness_check_of_old_connection() {
 fn remote_client_liveness_is_checked_via_channel() {
     let mut presence = RoomPresence::default();
     presence.apply_remote(&awareness_update(7, 4, "{}"), 0).unwrap();
-    assert_eq!(presence.announce(ANA, &awareness_update(7, 4, "{}")).publish, Some(awareness_update(7, 4, "null")));
+    assert_eq!(
+        presence.announce(ANA, &awareness_update(7, 4, "{}")).publish,
+        Some(awareness_update(7, 4, "null"))
+    );
     presence.announce(MALLORY, &awareness_update(6, 1, "{}"));
-    assert_eq!(presence.announce(MALLORY, &awareness_update(7, NUMBER_MAX, "{}")).publish, None, "it speaks for another");
+    assert_eq!(
+        presence.announce(MALLORY, &awareness_update(7, NUMBER_MAX, "{}")).publish,
+        None,
+        "it speaks for another"
+    );
     presence.remove_outdated(awareness::OUTDATED_MS);
     let moved_here = awareness_update(7, 5, "{}");
     assert_eq!(presence.announce(ANA, &moved_here).publish, Some(moved_here.clone()));

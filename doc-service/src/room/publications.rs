@@ -67,7 +67,8 @@ impl Publications {
 
     /// Adds an edit. [`Publications::send_new`] sends it.
     pub(super) fn publish(&mut self, Publication { update, author }: Publication) {
-        let (document_client, counted) = (self.document_client.clone(), PendingEditGuard::count(&self.metrics));
+        let (document_client, counted) =
+            (self.document_client.clone(), PendingEditGuard::count(&self.metrics));
         let held = PendingBytesGuard::new(&self.edit_bytes, update.len());
         let publish = async move {
             let _both = (counted, held);

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use super::Context;
 use super::actor::{Actor, RoomExit};
 use super::state::Effects;
-use crate::room::save::job::{SaveRequest, Capture, SaveJob, SaveOutcome, StateNeed};
+use crate::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateNeed};
 use crate::room::save::load::Size;
 use crate::room::save::ticker::Ticker;
 use crate::runtime::outbox::CloseReason;
@@ -158,7 +158,12 @@ impl Actor {
         }
     }
 
-    async fn handle_save_request(&mut self, ask: SaveRequest, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
+    async fn handle_save_request(
+        &mut self,
+        ask: SaveRequest,
+        now: Instant,
+        out: &mut Effects,
+    ) -> Result<(), RoomExit> {
         // An aborted save is no longer waiting for the reply.
         match ask {
             SaveRequest::Merge(entries, reply) => {
@@ -204,7 +209,13 @@ impl Actor {
         self.saving.doubts_log |= job.state == StateNeed::Urgent && !is_written;
     }
 
-    fn end_save(&mut self, saved: SaveOutcome, captured: Size, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
+    fn end_save(
+        &mut self,
+        saved: SaveOutcome,
+        captured: Size,
+        now: Instant,
+        out: &mut Effects,
+    ) -> Result<(), RoomExit> {
         let metrics = &self.context.metrics;
         match saved {
             SaveOutcome::Written(state) => {

@@ -92,7 +92,8 @@ async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<No
         }
         listed => listed?,
     };
-    let nodes: Vec<NodeStatus> = listed.lines().filter_map(|line| NodeStatus::parse_line(line, seed)).collect();
+    let nodes: Vec<NodeStatus> =
+        listed.lines().filter_map(|line| NodeStatus::parse_line(line, seed)).collect();
     // A node that has not met any peers knows nothing about the cluster.
     nodes
         .iter()
@@ -116,7 +117,8 @@ pub async fn report(config: &ClientConfig) -> Result<ClusterReport, String> {
     let nodes = nodes(config).await?;
     // The others reply with a redirect.
     let owners = nodes.iter().filter(|node| node.slots > 0 && node.info.is_some());
-    let times = join_all(owners.map(|node| query_text(config, &node.address, &["GET", LAST_BACKUP_KEY]))).await;
+    let times =
+        join_all(owners.map(|node| query_text(config, &node.address, &["GET", LAST_BACKUP_KEY]))).await;
     let last_backup = times.into_iter().find_map(|time| time.ok()?.parse().ok());
     Ok(ClusterReport { machines: machines(&nodes), risk: risk(&nodes), last_backup })
 }
@@ -124,12 +126,16 @@ pub async fn report(config: &ClientConfig) -> Result<ClusterReport, String> {
 fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {
     let mut machines = BTreeMap::new();
     for node in nodes {
-        let new = || MachineReport { name: node.machine.clone(), is_up: true, slots: 0, replicas: Vec::new() };
+        let new =
+            || MachineReport { name: node.machine.clone(), is_up: true, slots: 0, replicas: Vec::new() };
         let machine = machines.entry(&node.machine).or_insert_with(new);
         machine.is_up &= node.info.is_some();
         machine.slots += node.slots;
         let primary = nodes.iter().find(|it| Some(&it.id) == node.primary.as_ref() && it.slots > 0);
-        let replica = |primary: &NodeStatus| ReplicaReport { of: primary.machine.clone(), lag_bytes: lag(node, primary) };
+        let replica = |primary: &NodeStatus| ReplicaReport {
+            of: primary.machine.clone(),
+            lag_bytes: lag(node, primary),
+        };
         machine.replicas.extend(primary.map(replica));
     }
     machines.into_values().collect()

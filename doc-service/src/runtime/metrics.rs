@@ -126,7 +126,8 @@ impl SampledMetrics {
             gauge.set(number(value));
             registry.register(name, help, gauge);
         }
-        let lag = |machine: &MachineReport| machine.replicas.iter().filter_map(|replica| replica.lag_bytes).max();
+        let lag =
+            |machine: &MachineReport| machine.replicas.iter().filter_map(|replica| replica.lag_bytes).max();
         type MachineMetric = fn(&MachineReport) -> Option<u64>;
         let of_machines: [(_, _, MachineMetric); 3] = [
             ("machine_up", "1 if all nodes on the machine are responding", |it| Some(it.is_up.into())),
@@ -228,7 +229,8 @@ mod tests {
         let metrics = Metrics::default();
         metrics.seen.observe(Duration::from_micros(700));
         metrics.snapshots_total.inc();
-        let text = metrics.text(SampledMetrics { saved_meaning: "on disk".into(), ..SampledMetrics::default() });
+        let text =
+            metrics.text(SampledMetrics { saved_meaning: "on disk".into(), ..SampledMetrics::default() });
         for line in [
             "rustidocs_snapshots_total 1",
             "rustidocs_seen_seconds_bucket{le=\"0.0005\"} 0",
@@ -248,7 +250,8 @@ mod tests {
         let replicas = vec![ReplicaReport { of: "two".into(), lag_bytes: Some(0) }];
         let machines = vec![MachineReport { name: "one".into(), is_up: true, slots: 1, replicas }];
         let cluster = Some(ClusterReport { machines, risk: None, last_backup: Some(1) });
-        let readings = SampledMetrics { documents: Some(1), disk: Some((1, 2)), cluster, ..SampledMetrics::default() };
+        let readings =
+            SampledMetrics { documents: Some(1), disk: Some((1, 2)), cluster, ..SampledMetrics::default() };
         let text = Metrics::default().text(readings);
         let series: Vec<&str> = text.lines().filter_map(|line| line.split([' ', '{']).next()).collect();
         for file in ["dashboard.json", "alerts.yml"] {

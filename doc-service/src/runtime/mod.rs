@@ -7,11 +7,11 @@
 
 pub mod announce;
 pub mod bad_settings;
+pub mod cluster_status;
 pub mod fetch;
 pub mod health;
 pub mod log;
 pub mod metrics;
 pub mod notifications;
 pub mod outbox;
-pub mod cluster_status;
 pub mod ticker;

@@ -37,7 +37,9 @@ impl Notifications {
                     self.notify_all();
                     while let Some(event) = subscription.next().await {
                         match event {
-                            SubscriptionEvent::Message { payload, .. } => self.notify(&String::from_utf8_lossy(&payload)),
+                            SubscriptionEvent::Message { payload, .. } => {
+                                self.notify(&String::from_utf8_lossy(&payload))
+                            }
                             SubscriptionEvent::Resumed => self.notify_all(),
                             SubscriptionEvent::Lost => {}
                         }

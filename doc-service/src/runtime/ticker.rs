@@ -36,8 +36,10 @@ mod tests {
     #[test]
     fn nearby_timers_fire_together_and_never_late() {
         let origin = Instant::now();
-        let due =
-            |ms| TickOrigin(origin).aligned_deadline(origin + Duration::from_millis(ms), Duration::from_secs(3)) - origin;
+        let due = |ms| {
+            TickOrigin(origin).aligned_deadline(origin + Duration::from_millis(ms), Duration::from_secs(3))
+                - origin
+        };
         assert_eq!([0, 249, 250, 251].map(|ms| due(ms).as_millis()), [3_000, 3_000, 3_250, 3_250]);
     }
 }

@@ -200,7 +200,9 @@ impl<'a> Comments<'a> {
         digest: &str,
     ) -> Result<Vec<Command>, CatalogError> {
         let count = |threads: &Threads| threads.values().map(|it| it.comments.len()).sum::<usize>();
-        if count(new) > count(old) && serde_json::to_vec(new).map_err(corruption_error)?.len() > THREADS_BYTES_MAX {
+        if count(new) > count(old)
+            && serde_json::to_vec(new).map_err(corruption_error)?.len() > THREADS_BYTES_MAX
+        {
             let words =
                 format!("comments are limited to {THREADS_BYTES_MAX} bytes per document: delete some first");
             return Err(CatalogError::Refused(words));
@@ -218,7 +220,8 @@ impl<'a> Comments<'a> {
 
     /// Adds the document to these users' lists. Entries are never removed, so no race can hide a thread.
     async fn index_for_users(&self, people: BTreeSet<&str>) -> Result<(), ClientError> {
-        let told: Vec<_> = people.into_iter().map(|person| self.add_to_index(commented_key(person))).collect();
+        let told: Vec<_> =
+            people.into_iter().map(|person| self.add_to_index(commented_key(person))).collect();
         try_join_all(told).await.map(drop)
     }
 

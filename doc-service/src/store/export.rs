@@ -13,7 +13,7 @@ use rustidocs_sheet::Workbook;
 use shared::limits::CALCULATIONS_MAX;
 use shared::names::DocumentId;
 
-use crate::auth::{PoolPermit, PermitPool};
+use crate::auth::{PermitPool, PoolPermit};
 use crate::store::catalog::CatalogError;
 
 /// Timeout for a calculation to start, and again for its values. Exceeds the calculation time limit.

@@ -114,7 +114,7 @@ pub async fn run_or_offload<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, CatalogError> {
     if weight <= QUICK_BYTES_MAX {
-        return Ok(run_or_offload());
+        return Ok(work());
     }
     task::spawn_blocking(work).await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))
 }

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use shared::limits::DOCUMENTS_LISTED_MAX;
 use shared::names::{DocumentId, workspace_key};
 
-use crate::support::http::request;
 use crate::support::fixture::ServiceFixture;
+use crate::support::http::request;
 use crate::support::team;
 use crate::support::yjs::Yjs;
 

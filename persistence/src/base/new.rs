@@ -12,7 +12,7 @@ use crate::disk;
 use crate::error::Error;
 use crate::layout::RangeDir;
 use crate::log::LogFile;
-use crate::manifest::{Manifest, InstallError};
+use crate::manifest::{InstallError, Manifest};
 use crate::range::Range;
 use crate::state::Core;
 

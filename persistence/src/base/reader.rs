@@ -7,8 +7,8 @@ use rustidocs_runtime::fs::File;
 use shared::limits::SLOTS_PER_RANGE;
 use shared::slot::Slot;
 
-use crate::error::{IoContext, Error};
-use crate::header::{HeaderError, HEADER_BYTES, Header, HeaderKind, VERSION};
+use crate::error::{Error, IoContext};
+use crate::header::{HEADER_BYTES, Header, HeaderError, HeaderKind, VERSION};
 use crate::layout::RangeDir;
 use crate::record::{CUTS_SLOT, Items};
 use crate::record_reader::{NextRecord, RecordReader};

@@ -8,7 +8,7 @@ use shared::limits::{RECORD_BYTES_TARGET, SLOTS_PER_RANGE};
 use shared::slot::Slot;
 
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::record::{CUTS_SLOT, seal};
 use crate::record_buffer::{BadItem, RecordBuffer};
@@ -38,7 +38,8 @@ pub(crate) struct FinishedBase {
 
 impl BaseWriter {
     pub(crate) fn create(path: &Path, range: usize, number: u64) -> Result<BaseWriter, Error> {
-        let file = OpenOptions::new().write(true).create_new(true).open(path).io_context("cannot create", path)?;
+        let file =
+            OpenOptions::new().write(true).create_new(true).open(path).io_context("cannot create", path)?;
         let mut writer = BaseWriter {
             file,
             path: path.to_path_buf(),

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use shared::limits::{JOURNAL_BYTES_MAX, RANGES};
 
-use crate::header::{HeaderError, Header, HeaderKind};
+use crate::header::{Header, HeaderError, HeaderKind};
 use crate::record::{ITEM_HEADER_BYTES, Items, RECORD_HEADER_BYTES, RecordHeader, crc_of, seal};
 
 /// Alignment of headers and records in bytes, so that a torn write never damages an older record.
@@ -106,7 +106,9 @@ pub(super) fn pieces(journal: &[u8]) -> Result<Vec<JournalPiece<'_>>, JournalErr
     {
         for item in Items::new(payload) {
             let piece = item.ok().and_then(|item| JournalPiece::decode(item.slot, item.bytes));
-            pieces.push(piece.ok_or(JournalError::Damaged(at as u64, "the record contains no increment data"))?);
+            pieces.push(
+                piece.ok_or(JournalError::Damaged(at as u64, "the record contains no increment data"))?,
+            );
         }
         at += (RECORD_HEADER_BYTES + payload.len()).next_multiple_of(PAGE_BYTES);
     }
@@ -124,7 +126,9 @@ pub(super) fn all_pieces(journal: &[u8]) -> Vec<JournalPiece<'_>> {
     while at < journal.len() {
         let payload = record(journal, at).map_or(&[][..], |(_, payload)| payload);
         pieces.extend(
-            Items::new(payload).map_while(Result::ok).filter_map(|it| JournalPiece::decode(it.slot, it.bytes)),
+            Items::new(payload)
+                .map_while(Result::ok)
+                .filter_map(|it| JournalPiece::decode(it.slot, it.bytes)),
         );
         at += (RECORD_HEADER_BYTES + payload.len()).next_multiple_of(PAGE_BYTES);
     }
@@ -177,7 +181,8 @@ mod tests {
     }
 
     fn header(pass: u64) -> [u8; 32] {
-        Header { kind: HeaderKind::Journal, range: 0, number: pass, start: offset_at(pass, FIRST_RECORD) }.encode()
+        Header { kind: HeaderKind::Journal, range: 0, number: pass, start: offset_at(pass, FIRST_RECORD) }
+            .encode()
     }
 
     /// Builds a single-piece record.

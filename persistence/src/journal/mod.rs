@@ -18,11 +18,11 @@ use shared::limits::{JOURNAL_BYTES_MAX, JOURNAL_BYTES_MIN, JOURNAL_GROWTH};
 use rustidocs_runtime::fs::{File, FileExt, OpenOptions};
 
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::{Header, HeaderKind};
 use crate::layout::StoreLayout;
 use crate::log::LogFile;
-use format::{FIRST_RECORD, PAGE_BYTES, JournalPiece};
+use format::{FIRST_RECORD, JournalPiece, PAGE_BYTES};
 
 /// Initial and maximum size in bytes. The simulation uses a small journal so that it fills up.
 const LENGTH_MIN: usize = if cfg!(feature = "sim") { 32 * 1024 } else { JOURNAL_BYTES_MIN };
@@ -139,7 +139,8 @@ impl Journal {
             tell();
             return Ok(true);
         }
-        let bytes = pieces().map(|(_, _, stretch)| JournalPiece::encoded_len(stretch.end - stretch.start)).sum();
+        let bytes =
+            pieces().map(|(_, _, stretch)| JournalPiece::encoded_len(stretch.end - stretch.start)).sum();
         let Some(length) = format::record_len(bytes).filter(|length| self.at + length <= self.length) else {
             self.grow();
             return Ok(false);

@@ -9,7 +9,7 @@ use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 
 use super::format::{JournalError, JournalPiece, all_pieces, pieces};
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::VERSION;
 use crate::layout::StoreLayout;
 use crate::manifest::Manifest;
@@ -66,7 +66,10 @@ pub(crate) fn redo_all(layout: &StoreLayout) -> Result<(), Error> {
             opened => opened.io_context("cannot open for writing", &path)?,
         };
         back_up_file(&path)?;
-        pieces.iter().try_for_each(|it| file.write_all_at(it.bytes, it.at)).io_context("cannot write", &path)?;
+        pieces
+            .iter()
+            .try_for_each(|it| file.write_all_at(it.bytes, it.at))
+            .io_context("cannot write", &path)?;
         disk::sync_all(&file, &path)?;
     }
     remove_if_exists(layout, true)

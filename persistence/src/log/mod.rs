@@ -26,7 +26,7 @@ use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 use shared::limits::{JOURNAL_RECORD_BYTES_MAX, WRITEBACK_BYTES};
 
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 
 /// An increment open for appending.
 #[derive(Debug)]

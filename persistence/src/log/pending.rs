@@ -64,7 +64,10 @@ impl PendingRecords {
     /// Appends complete, sealed records from another node's log verbatim.
     pub(crate) fn append_records(&mut self, records: &[u8]) -> AppendOutcome {
         self.records.append_sealed(records);
-        AppendOutcome { generation: self.generation, backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX }
+        AppendOutcome {
+            generation: self.generation,
+            backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX,
+        }
     }
 
     /// End of the log stream, including pending data.

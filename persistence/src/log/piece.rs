@@ -4,7 +4,7 @@ use std::io::Read;
 
 use rustidocs_runtime::fs::File;
 
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::layout::RangeDir;
 use crate::manifest::Manifest;

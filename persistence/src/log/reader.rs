@@ -7,12 +7,12 @@ use rustidocs_runtime::fs::File;
 use shared::slot::Slot;
 
 use crate::dependency::Dependency;
-use crate::error::{IoContext, Error};
-use crate::header::{HeaderError, HEADER_BYTES, Header, HeaderKind, VERSION};
+use crate::error::{Error, IoContext};
+use crate::header::{HEADER_BYTES, Header, HeaderError, HeaderKind, VERSION};
 use crate::layout::RangeDir;
 use crate::log::tail::Tail;
 use crate::manifest::Manifest;
-use crate::record::{DEPENDENCY_SLOT, RecordItem, Items, RECORD_HEADER_BYTES};
+use crate::record::{DEPENDENCY_SLOT, Items, RECORD_HEADER_BYTES, RecordItem};
 use crate::record_reader::{NextRecord, RecordReader};
 
 /// An increment as found on disk.
@@ -90,7 +90,9 @@ fn find_increments(folder: &RangeDir, manifest: &Manifest) -> Result<Vec<Increme
     let found = |number: &u64| {
         let path = folder.log(*number);
         match rustidocs_runtime::fs::metadata(&path) {
-            Ok(metadata) => Ok(IncrementInfo { number: *number, path, start: 0, length: metadata.len(), valid: 0 }),
+            Ok(metadata) => {
+                Ok(IncrementInfo { number: *number, path, start: 0, length: metadata.len(), valid: 0 })
+            }
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 Err(Error::damaged(&path, 0, "the file is missing, but the manifest lists it"))
             }
@@ -129,15 +131,18 @@ fn walk_one(
             return Err(Error::Version { file: path.clone(), found, known: VERSION });
         }
         Err(HeaderError::Unreadable) => {
-            position
-                .tail(increment, reader.file())
-                .check_torn_header(&position.expected_header(increment).encode(), "the header is not readable")?;
+            position.tail(increment, reader.file()).check_torn_header(
+                &position.expected_header(increment).encode(),
+                "the header is not readable",
+            )?;
             return Ok(start);
         }
     }
     loop {
         match reader.next()? {
-            NextRecord::Record { at, offset, payload, .. } => walk_items(folder, path, at, offset, payload, each)?,
+            NextRecord::Record { at, offset, payload, .. } => {
+                walk_items(folder, path, at, offset, payload, each)?
+            }
             NextRecord::End => {
                 increment.valid = increment.length;
                 return Ok(reader.offset());

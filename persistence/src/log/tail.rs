@@ -5,7 +5,7 @@ use std::path::Path;
 
 use rustidocs_runtime::fs::{File, FileExt};
 
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::HEADER_BYTES;
 use crate::record::{RECORD_HEADER_BYTES, RecordHeader, crc_with_length, offset_at};
 

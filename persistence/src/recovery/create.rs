@@ -7,9 +7,9 @@ use rustidocs_runtime::fs;
 use shared::limits::RANGES;
 
 use crate::disk;
-use crate::error::{IoContext, Error};
-use crate::layout::{StoreLayout, RangeFileName, RangeDir, parse_canonical};
-use crate::manifest::{Manifest, InstallError, write_durably};
+use crate::error::{Error, IoContext};
+use crate::layout::{RangeDir, RangeFileName, StoreLayout, parse_canonical};
+use crate::manifest::{InstallError, Manifest, write_durably};
 use crate::recovery::in_parallel;
 
 const FORMAT_TITLE: &str = "rustidocs store ";
@@ -57,7 +57,8 @@ pub(super) fn store(layout: &StoreLayout) -> Result<(), Error> {
 /// Creates empty placeholders for corrupt ranges, replacing any from an earlier run.
 pub(super) fn placeholders(layout: &StoreLayout) -> Result<(), Error> {
     if is_dir(&layout.placeholder_dir()) {
-        fs::remove_dir_all(layout.placeholder_dir()).io_context("cannot remove", &layout.placeholder_dir())?;
+        fs::remove_dir_all(layout.placeholder_dir())
+            .io_context("cannot remove", &layout.placeholder_dir())?;
     }
     (0..RANGES)
         .map(|range| layout.range(range))
@@ -93,7 +94,10 @@ fn reject_orphaned_data(layout: &StoreLayout, folder: &RangeDir) -> Result<(), E
     };
     for entry in entries {
         let entry = entry.io_context("cannot read", &folder.path)?;
-        let holds = matches!(RangeFileName::parse(&entry.file_name().to_string_lossy()), RangeFileName::Base(_) | RangeFileName::Log(_));
+        let holds = matches!(
+            RangeFileName::parse(&entry.file_name().to_string_lossy()),
+            RangeFileName::Base(_) | RangeFileName::Log(_)
+        );
         if holds && entry.metadata().io_context("cannot stat", &entry.path())?.len() > 0 {
             let what = format!("the file is missing, but {} contains data", entry.path().display());
             return Err(Error::damaged(&layout.format(), 0, what));

@@ -26,7 +26,7 @@ use shared::slot::Slot;
 pub use report::{RangeReport, RecoveryReport, TornTail};
 
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::history::LogHistory;
 use crate::journal::redo::redo;
 use crate::layout::StoreLayout;
@@ -149,9 +149,9 @@ pub(crate) fn read_history(layout: &StoreLayout) -> Result<LogHistory, Error> {
 pub(crate) fn read_or_create_id(layout: &StoreLayout) -> Result<StoreId, Error> {
     let path = layout.id();
     match fs::read(&path) {
-        Ok(bytes) => String::from_utf8_lossy(&bytes)
-            .parse()
-            .map_err(|_| Error::damaged(&path, 0, "invalid store ID")),
+        Ok(bytes) => {
+            String::from_utf8_lossy(&bytes).parse().map_err(|_| Error::damaged(&path, 0, "invalid store ID"))
+        }
         Err(error) if error.kind() == ErrorKind::NotFound => write_id(layout),
         Err(error) => Err(error).io_context("cannot read", &path),
     }

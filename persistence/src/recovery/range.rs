@@ -7,13 +7,13 @@ use rustidocs_runtime::fs;
 use crate::base::reader::{Cuts, restore};
 use crate::dependency::{self, Dependency};
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::HEADER_BYTES;
 use crate::history::Offsets;
-use crate::layout::{RangeFileName, RangeDir};
+use crate::layout::{RangeDir, RangeFileName};
 use crate::log::LogFile;
 use crate::log::reader::{IncrementInfo, LogItem, LogScan, walk};
-use crate::manifest::{Manifest, InstallError};
+use crate::manifest::{InstallError, Manifest};
 use crate::recovery::report::{RangeReport, TornTail};
 use crate::recovery::{RecoveredRange, Replay};
 
@@ -136,7 +136,11 @@ pub(super) fn finalize(range: RecoveringRange) -> Result<RecoveredRange, Error> 
 
 /// Creates an empty log for a partially received range. The range stays marked as receiving, so that it is
 /// not mistaken for an empty one: data it used to hold may be missing.
-fn reset_partial_range(folder: RangeDir, manifest: &Manifest, mut report: RangeReport) -> Result<RecoveredRange, Error> {
+fn reset_partial_range(
+    folder: RangeDir,
+    manifest: &Manifest,
+    mut report: RangeReport,
+) -> Result<RecoveredRange, Error> {
     report.removed = remove_unlisted_files(&folder, manifest)?;
     let number = manifest.next_number();
     let log = LogFile::create(&folder.log(number), number)?;
@@ -145,7 +149,10 @@ fn reset_partial_range(folder: RangeDir, manifest: &Manifest, mut report: RangeR
         InstallError::Before(error) | InstallError::Unknown(error) => error,
     })?;
     report.removed.append(&mut remove_unlisted_files(&folder, &manifest)?);
-    tracing::warn!(range = folder.range, "a range sync from another node was interrupted; the range is now empty");
+    tracing::warn!(
+        range = folder.range,
+        "a range sync from another node was interrupted; the range is now empty"
+    );
     Ok(RecoveredRange { log, has_header: false, end: 0, log_bytes: 0, manifest, report })
 }
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use rustidocs_runtime::fs;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
 
-use super::{create, read_history, read_or_create_id, in_parallel, range, recover, salvage, write_id};
+use super::{create, in_parallel, range, read_history, read_or_create_id, recover, salvage, write_id};
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::journal::redo::{redo, redo_all};
 use crate::layout::StoreLayout;
 use crate::lock::DirectoryLock;
@@ -56,7 +56,8 @@ pub fn slots_of(range: usize) -> String {
 pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
     let (layout, _lock) = lock(dir)?;
     let mut errors = Vec::new();
-    for read in [read_format(&layout), read_history(&layout).map(drop), read_or_create_id(&layout).map(drop)] {
+    for read in [read_format(&layout), read_history(&layout).map(drop), read_or_create_id(&layout).map(drop)]
+    {
         errors.extend(extract_damage(read)?);
     }
     let ranges = match extract_damage(redo(&layout))? {
@@ -115,7 +116,8 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     for (damage, range) in left.iter().zip(ranges) {
         let done = match remedy {
             RepairMode::Cut => salvage::keep_readable(&layout.range(range))?,
-            _ => salvage::mark_for_resync(&layout.range(range)).map(|()| "Another copy will send them.".into())?,
+            _ => salvage::mark_for_resync(&layout.range(range))
+                .map(|()| "Another copy will send them.".into())?,
         };
         notes.push(format!("{damage}. {done}"));
     }

@@ -12,12 +12,12 @@ use super::range::{files, parse_file_name, reject_unlisted_increments};
 use crate::base::reader::{decode_cuts, restore};
 use crate::base::writer::BaseWriter;
 use crate::disk;
-use crate::error::{IoContext, Error};
+use crate::error::{Error, IoContext};
 use crate::header::{HEADER_BYTES, Header, HeaderKind};
-use crate::layout::{RangeFileName, RangeDir};
+use crate::layout::{RangeDir, RangeFileName};
 use crate::log::LogFile;
 use crate::log::reader::walk;
-use crate::manifest::{Manifest, InstallError};
+use crate::manifest::{InstallError, Manifest};
 use crate::record::{CUTS_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader, crc_of, offset_at};
 
 /// Backs up a file, if it exists, under a name that the store ignores.
@@ -42,7 +42,8 @@ pub(super) fn mark_for_resync(folder: &RangeDir) -> Result<(), Error> {
 /// lost.
 pub(super) fn keep_readable(folder: &RangeDir) -> Result<String, Error> {
     let number = back_up_range(folder)?;
-    let known = Manifest::read(folder).ok().flatten().filter(|it| reject_unlisted_increments(folder, it).is_ok());
+    let known =
+        Manifest::read(folder).ok().flatten().filter(|it| reject_unlisted_increments(folder, it).is_ok());
     let mut manifest = known.map_or_else(|| guess_manifest(folder), Ok)?;
     let (reached, mut lost) = (std::mem::take(&mut manifest.reaches), Vec::new());
     let (mut end, bytes) = truncate_log(folder, &manifest)?;
@@ -109,7 +110,9 @@ fn guess_manifest(folder: &RangeDir) -> Result<Manifest, Error> {
     let whole = bases.iter().rev().find_map(|(number, length)| {
         Some(((*number, *length), restore(folder, *number, *length, |_, _| Ok(())).ok()?.highest()))
     });
-    let header = logs.iter().find_map(|number| Header::decode(HeaderKind::Log, &read_headers(&folder.log(*number))?).ok());
+    let header = logs
+        .iter()
+        .find_map(|number| Header::decode(HeaderKind::Log, &read_headers(&folder.log(*number))?).ok());
     let start = header.map(|header| header.start).or(whole.map(|(_, cut)| cut)).unwrap_or(0);
     // If the log starts at the very beginning, an incomplete base was simply never finished.
     let base = whole.map(|(base, _)| base).or(bases.first().copied().filter(|_| start > 0));
@@ -149,7 +152,8 @@ fn repair_header(folder: &RangeDir, number: u64) -> Result<bool, Error> {
         return Ok(false);
     };
     let start = RecordHeader::decode(record).offset;
-    let (header, log) = (Header { kind: HeaderKind::Log, range: folder.range as u16, number, start }, open(&path)?);
+    let (header, log) =
+        (Header { kind: HeaderKind::Log, range: folder.range as u16, number, start }, open(&path)?);
     log.write_all_at(&header.encode(), 0).io_context("cannot write", &path)?;
     disk::sync_all(&log, &path).map(|()| true)
 }

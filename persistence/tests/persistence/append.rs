@@ -2,8 +2,8 @@
 
 use persistence::{Error, Fsync, Generation};
 
+use crate::model::{KeyspaceState, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{KeyspaceState, open, on_demand_config, slot};
 
 #[test]
 fn appends_are_recovered_after_close_and_after_crash() {

@@ -9,8 +9,8 @@ use proptest::prelude::*;
 use rustidocs_runtime::rng::Rng;
 use shared::limits::{RANGES, RECORD_BYTES_TARGET};
 
+use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 /// Two slots of range 0, and one each of ranges 1, 5 and 15.
 const SLOTS: [u16; 5] = [0, 1, 1_024, 5_120, 16_383];

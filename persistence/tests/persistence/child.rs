@@ -5,8 +5,8 @@ use std::process::{ChildStdout, Command, Stdio};
 
 use persistence::{Error, Fsync};
 
+use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 /// Opens the store, prints `open`, and keeps the store open until it is killed.
 pub(crate) const KEEP_OPEN: &str = "keep-open";

@@ -8,9 +8,9 @@ use persistence::{Error, RecoveryReport};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use crate::test_dir::TestDir;
-use crate::model::{KeyspaceState, open, on_demand_config};
+use crate::model::{KeyspaceState, on_demand_config, open};
 use crate::script::{RangeHistory, ScriptRunner, range_state, script};
+use crate::test_dir::TestDir;
 
 /// A change to one file.
 #[derive(Debug, Clone)]

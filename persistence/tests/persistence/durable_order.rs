@@ -12,8 +12,8 @@ use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
+use crate::model::{on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{open, on_demand_config, slot};
 
 /// Every disk operation by any store in this process.
 static STEPS: Mutex<Vec<String>> = Mutex::new(Vec::new());

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use persistence::{Config, Error, RepairMode, Store, check, repair};
 
+use crate::model::{Keyspace, KeyspaceState, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{Keyspace, KeyspaceState, open, on_demand_config, slot};
 
 /// Counts of corrupted stores by outcome.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -134,7 +134,9 @@ fn tail_is_not_torn_if_a_later_increment_has_data() {
     fs::write(&before, &whole[..whole.len() - 1]).unwrap();
     // This byte is not a valid record, but it proves that the preceding log was durable when it was written.
     fs::write(&growing, b"R").unwrap();
-    let Err(Error::Damaged { file, offset, what }) = open(&on_demand_config(&folder)).map(drop) else { panic!("taken") };
+    let Err(Error::Damaged { file, offset, what }) = open(&on_demand_config(&folder)).map(drop) else {
+        panic!("taken")
+    };
     assert_eq!((file, what.ends_with("a later increment contains data")), (before, true));
     assert!(offset > 32 && offset < whole.len() as u64);
 }

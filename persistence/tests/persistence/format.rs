@@ -5,8 +5,8 @@ use std::path::Path;
 
 use persistence::Error;
 
+use crate::model::{KeyspaceState, on_demand_config, open, slot};
 use crate::test_dir::{TestDir, copy_all};
-use crate::model::{KeyspaceState, open, on_demand_config, slot};
 
 fn crc(bytes: &[u8]) -> [u8; 4] {
     crc32fast::hash(bytes).to_le_bytes()
@@ -90,7 +90,8 @@ fn reads_version_1_store() {
     let folder = TestDir::new();
     copy_all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/v1"), folder.path());
     let (_store, keyspace, report) = open(&on_demand_config(&folder)).unwrap();
-    let expected: KeyspaceState = [(slot(0), vec![1, 2, 3]), (slot(1), vec![4, 5]), (slot(1_023), vec![6])].into();
+    let expected: KeyspaceState =
+        [(slot(0), vec![1, 2, 3]), (slot(1), vec![4, 5]), (slot(1_023), vec![6])].into();
     assert_eq!(keyspace.state(), expected);
     let range = &report.ranges[0];
     assert_eq!((range.entries, range.effects, range.covered), (2, 2, 0));
@@ -143,7 +144,9 @@ fn corrupt_range_leaves_other_torn_tails_untouched() {
     let torn = [&header(b"RUSTILOG", 0, 1, 0)[..], &record(0, &[(0, &number(1))])[..20]].concat();
     fs::write(folder.path().join("range-00/log.1"), &torn).unwrap();
     fs::write(folder.path().join("range-15/manifest"), "no manifest").unwrap();
-    let Err(Error::Damaged { file, .. }) = open(&on_demand_config(&folder)).map(drop) else { panic!("taken") };
+    let Err(Error::Damaged { file, .. }) = open(&on_demand_config(&folder)).map(drop) else {
+        panic!("taken")
+    };
     assert_eq!(file, folder.path().join("range-15/manifest"));
     assert_eq!(fs::read(folder.path().join("range-00/log.1")).unwrap(), torn);
 }

@@ -7,8 +7,8 @@ use persistence::{Fsync, Generation, NextSync};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::FSYNC_INTERVAL_MS;
 
+use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 /// Polls a future once, without a waker.
 fn poll<T>(future: std::pin::Pin<&mut impl Future<Output = T>>) -> Poll<T> {

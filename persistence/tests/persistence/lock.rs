@@ -3,14 +3,16 @@
 use persistence::Error;
 
 use crate::child::{Child, KEEP_OPEN};
+use crate::model::{on_demand_config, open};
 use crate::test_dir::TestDir;
-use crate::model::{open, on_demand_config};
 
 #[test]
 fn directory_cannot_be_opened_twice_in_one_process() {
     let folder = TestDir::new();
     let (store, ..) = open(&on_demand_config(&folder)).unwrap();
-    let Err(Error::InUse { dir, owner }) = open(&on_demand_config(&folder)).map(drop) else { panic!("opened twice") };
+    let Err(Error::InUse { dir, owner }) = open(&on_demand_config(&folder)).map(drop) else {
+        panic!("opened twice")
+    };
     assert_eq!((dir.as_path(), owner), (folder.path(), Some(std::process::id().to_string())));
     store.close().unwrap();
     drop(store);

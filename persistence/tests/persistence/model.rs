@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-use persistence::{AppendOutcome, Config, Error, Fsync, RecoveryReport, Replay, RewritePolicy, SlotDump, Store};
+use persistence::{
+    AppendOutcome, Config, Error, Fsync, RecoveryReport, Replay, RewritePolicy, SlotDump, Store,
+};
 use shared::limits::RANGES;
 use shared::slot::Slot;
 

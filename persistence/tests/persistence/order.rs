@@ -8,8 +8,8 @@ use parking_lot::{Condvar, Mutex};
 use persistence::{Replay, Store};
 use shared::slot::Slot;
 
-use crate::test_dir::TestDir;
 use crate::model::{on_demand_config, slot};
+use crate::test_dir::TestDir;
 
 /// All replayed effects, in order.
 #[derive(Default)]

@@ -5,8 +5,8 @@ use std::path::Path;
 use persistence::{Error, Store};
 
 use crate::child::{APPEND_DURABLY, Child, FILL_THE_DISK, OPEN_ON_FULL_DISK, REWRITE_ON_FULL_DISK};
+use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 /// A store whose range 0 writes to a device.
 fn store_on(device: &str, folder: &TestDir) -> (Store, Keyspace) {

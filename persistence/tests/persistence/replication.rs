@@ -6,8 +6,8 @@ use proptest::prelude::*;
 use shared::limits::{FOLLOWED_BYTES_MAX, RANGES};
 use shared::slot::Slot;
 
+use crate::model::{Keyspace, block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 struct StorePeer {
     folder: TestDir,

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use persistence::{Error, RewritePolicy};
 use rustidocs_runtime::time::Instant;
 
+use crate::model::{block_on, on_demand_config, open, slot};
 use crate::test_dir::TestDir;
-use crate::model::{block_on, open, on_demand_config, slot};
 
 #[test]
 fn rewrite_allows_concurrent_writes_and_survives_any_crash() {

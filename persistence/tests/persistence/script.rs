@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::task::{Context, Waker};
 
-use persistence::{Rewrite, RewriteStep, Store, Syncer, LogWriter};
+use persistence::{LogWriter, Rewrite, RewriteStep, Store, Syncer};
 use proptest::prelude::*;
 use rustidocs_runtime::time::Instant;
 use shared::limits::RANGES;
 use shared::slot::Slot;
 
+use crate::model::{Keyspace, KeyspaceState, on_demand_config, open};
 use crate::test_dir::TestDir;
-use crate::model::{Keyspace, KeyspaceState, open, on_demand_config};
 
 /// One step of a script. Scripts use ranges 0 and 5, and three slots of each.
 #[derive(Debug, Clone)]

@@ -6,9 +6,9 @@ use std::path::PathBuf;
 
 use persistence::Error;
 
-use crate::test_dir::TestDir;
 use crate::format::{header, number, record};
-use crate::model::{KeyspaceState, open, on_demand_config, slot};
+use crate::model::{KeyspaceState, on_demand_config, open, slot};
+use crate::test_dir::TestDir;
 
 const SECTOR: usize = 512;
 
@@ -198,7 +198,9 @@ fn header_spanning_two_sectors_may_lose_either_half() {
         for lost in [at..SECTOR, SECTOR..2 * SECTOR] {
             let mut bytes = whole.clone();
             bytes[lost].fill(0);
-            let Outcome::Opened { cut: Some((cut, _)), .. } = log.open_with(&bytes) else { panic!("{before}") };
+            let Outcome::Opened { cut: Some((cut, _)), .. } = log.open_with(&bytes) else {
+                panic!("{before}")
+            };
             assert_eq!(cut, at as u64);
         }
     }
@@ -312,12 +314,17 @@ fn loss_of_previously_recovered_data_is_detected() {
     // manifest shows that there was more.
     for length in [whole.len() - 30, whole.len() - 7, 32, 20, 0] {
         fs::write(&log, &whole[..length]).unwrap();
-        let Err(Error::Damaged { file, what, .. }) = open(&on_demand_config(&folder)).map(drop) else { panic!("taken") };
+        let Err(Error::Damaged { file, what, .. }) = open(&on_demand_config(&folder)).map(drop) else {
+            panic!("taken")
+        };
         assert_eq!(file, log);
         assert!(what.ends_with("but was durable up to 150"), "{what}");
     }
     fs::write(&log, &whole).unwrap();
-    assert_eq!(open(&on_demand_config(&folder)).unwrap().1.state(), KeyspaceState::from([(slot(0), vec![0, 1, 2, 3, 4])]));
+    assert_eq!(
+        open(&on_demand_config(&folder)).unwrap().1.state(),
+        KeyspaceState::from([(slot(0), vec![0, 1, 2, 3, 4])])
+    );
 }
 
 #[test]
@@ -341,5 +348,8 @@ fn rejects_nonempty_later_increment_missing_from_manifest() {
     let error = open(&on_demand_config(&folder)).map(drop).unwrap_err().to_string();
     assert!(error.contains("range-00/log.2: damaged at byte 0: the file contains data"), "{error}");
     fs::write(range.join("manifest"), manifest).unwrap();
-    assert_eq!(open(&on_demand_config(&folder)).unwrap().1.state(), KeyspaceState::from([(slot(0), vec![1, 2, 3])]));
+    assert_eq!(
+        open(&on_demand_config(&folder)).unwrap().1.state(),
+        KeyspaceState::from([(slot(0), vec![1, 2, 3])])
+    );
 }

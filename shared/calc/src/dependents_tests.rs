@@ -10,7 +10,7 @@ use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
 
 use super::evaluator::{CalcBatch, Evaluator};
-use super::{CellInput, EvaluatorClient, InputValue, CalcValue, WorkbookInput};
+use super::{CalcValue, CellInput, EvaluatorClient, InputValue, WorkbookInput};
 
 /// Formulas with known dependencies. `@` is a column.
 const KNOWN: &[&str] = &[
@@ -119,7 +119,10 @@ fn edit_recalculates_only_dependent_and_volatile_formulas() {
     let edits = vec![(0, CellInput { row: 48, col: 0, input: InputValue::Formula("=A48*2".into()) })];
     let outcome = evaluator.compute(CalcBatch { load: None, edits, alone: None }).unwrap();
     let values: Vec<_> = outcome.values.into_iter().map(|one| (one.row, one.value)).collect();
-    assert_eq!(values, [(48, 94.0), (49, 95.0), (60, 0.0)].map(|(row, number)| (row, CalcValue::Number(number))));
+    assert_eq!(
+        values,
+        [(48, 94.0), (49, 95.0), (60, 0.0)].map(|(row, number)| (row, CalcValue::Number(number)))
+    );
 }
 
 #[test]

@@ -8,7 +8,7 @@ use shared::limits::{CALCULATED_BYTES_MAX, CALCULATED_CELLS_MAX, CELL_TEXT_BYTES
 
 use super::input::{CellInput, InputValue, WorkbookInput};
 use super::ironcalc::IronCalc;
-use super::value::{LIMIT_ERROR, CalcValue};
+use super::value::{CalcValue, LIMIT_ERROR};
 use super::{Engine, EngineError};
 
 /// Input to one calculation.

@@ -13,17 +13,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
-use rustidocs_sheet::{Cell, WorkbookChange, Workbook};
+use rustidocs_sheet::{Cell, Workbook, WorkbookChange};
 use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
 
 use super::STACK_BYTES;
-use super::evaluator::{CalcBatch, ComputedCell, Evaluator, CalcOutcome};
+use super::evaluator::{CalcBatch, CalcOutcome, ComputedCell, Evaluator};
 use super::input::{CellInput, InputValue, WorkbookInput};
-use super::limits::{self, ExcludedFormulas, CellCoords};
+use super::limits::{self, CellCoords, ExcludedFormulas};
 use super::pool::PoolClient;
 use super::process::{Canceller, Program};
 use super::rule_formulas::{self, RuleFormulas};
-use super::value::{LIMIT_ERROR, CalcValue, Values};
+use super::value::{CalcValue, LIMIT_ERROR, Values};
 use super::work_queue::{Edits, Slot, Work, WorkQueue};
 
 /// Maximum edited cells sent individually. Beyond that, copying the whole workbook is faster for the caller.
@@ -111,8 +111,10 @@ impl EvaluatorClient {
             canceller: Canceller::default(),
             worker: Mutex::new(Worker {
                 on_values: Box::new(on_values),
-                engine: program
-                    .map_or_else(|| RunningEngine::Here(None), |it| RunningEngine::Elsewhere(PoolClient::new(it))),
+                engine: program.map_or_else(
+                    || RunningEngine::Here(None),
+                    |it| RunningEngine::Elsewhere(PoolClient::new(it)),
+                ),
                 workbook: Arc::default(),
                 formulas: 0,
                 has_new_formulas: false,
@@ -143,9 +145,14 @@ impl EvaluatorClient {
 
     /// Submits a transaction's changes: individual cells, or the whole workbook if cells moved.
     pub fn apply_changes(&mut self, workbook: &Workbook, changes: &[WorkbookChange]) {
-        let cells = |change: &WorkbookChange| if let WorkbookChange::Cells(_, keys) = change { keys.len() } else { 0 };
+        let cells = |change: &WorkbookChange| {
+            if let WorkbookChange::Cells(_, keys) = change { keys.len() } else { 0 }
+        };
         let is_long = changes.iter().map(cells).sum::<usize>() > EDITED_CELLS_MAX;
-        if is_long || changes.iter().any(WorkbookChange::moves_cells) || rule_formulas::collect(workbook) != self.rules {
+        if is_long
+            || changes.iter().any(WorkbookChange::moves_cells)
+            || rule_formulas::collect(workbook) != self.rules
+        {
             return self.load(workbook);
         }
         let mut edits = Edits::new();
@@ -357,7 +364,9 @@ impl Worker {
             return Some(Values::default());
         }
         match self.evaluate_within_limits(shared, (!is_new).then_some(changed)) {
-            Ok(CalcOutcome { values, is_partial: false }) => Some(self.index_by_cell(Values::default(), values)),
+            Ok(CalcOutcome { values, is_partial: false }) => {
+                Some(self.index_by_cell(Values::default(), values))
+            }
             Ok(CalcOutcome { values, .. }) if values.is_empty() && removed.is_empty() => None,
             Ok(CalcOutcome { values, .. }) => {
                 let mut kept = Values::clone(&shared.latest.lock().values);
@@ -368,8 +377,12 @@ impl Worker {
             }
             Err(EngineExited) => {
                 self.engine.unload();
-                let error =
-                    |(sheet, row, col)| ComputedCell { sheet, row, col, value: CalcValue::Error(LIMIT_ERROR.into()) };
+                let error = |(sheet, row, col)| ComputedCell {
+                    sheet,
+                    row,
+                    col,
+                    value: CalcValue::Error(LIMIT_ERROR.into()),
+                };
                 Some(self.index_by_cell(Values::default(), self.workbook.formulas().map(error)))
             }
         }
@@ -402,7 +415,9 @@ impl Worker {
             |_: &_| began.elapsed().as_secs() < 2 * CALCULATION_SECONDS_MAX && !shared.inbox.lock().ends;
         let mut tries = order.into_iter().enumerate().take_while(goes_on);
         tries
-            .find(|(number, at)| self.request_values(shared, (*number > 0).then(Vec::new), Some(*at)).is_err())
+            .find(|(number, at)| {
+                self.request_values(shared, (*number > 0).then(Vec::new), Some(*at)).is_err()
+            })
             .map(|(_, at)| at)
     }
 
@@ -414,7 +429,8 @@ impl Worker {
         edits: Option<Vec<(usize, CellInput)>>,
     ) -> Result<CalcOutcome, EngineExited> {
         let outcome = self.request_values(shared, edits, None)?;
-        let is_blocked = |one: &ComputedCell| matches!(&one.value, CalcValue::Error(error) if error == "#SPILL!");
+        let is_blocked =
+            |one: &ComputedCell| matches!(&one.value, CalcValue::Error(error) if error == "#SPILL!");
         if self.has_new_formulas && outcome.values.iter().any(is_blocked) {
             return self.request_values(shared, None, None);
         }
@@ -437,7 +453,11 @@ impl Worker {
             None => {
                 FULL_CALCULATIONS.fetch_add(1, Ordering::Relaxed);
                 self.has_new_formulas = false;
-                CalcBatch { load: Some(self.over_limit.exclude_from(&self.workbook)), edits: Vec::new(), alone }
+                CalcBatch {
+                    load: Some(self.over_limit.exclude_from(&self.workbook)),
+                    edits: Vec::new(),
+                    alone,
+                }
             }
         };
         match &mut self.engine {

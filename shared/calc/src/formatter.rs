@@ -10,7 +10,7 @@ use std::collections::HashMap;
 use ironcalc_base::Model;
 use ironcalc_base::types::{Cell, Link, SheetData};
 use rustidocs_sheet::format::NumberFormat;
-use rustidocs_sheet::{InputContext, CellInput};
+use rustidocs_sheet::{CellInput, InputContext};
 
 use super::dependency_graph::Address;
 use super::stepwise::StepwiseEvaluation;

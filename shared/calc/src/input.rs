@@ -81,8 +81,12 @@ impl WorkbookInput {
     pub fn from_workbook(workbook: &Workbook) -> WorkbookInput {
         let names = workbook.stored_names().map(|(name, stored)| {
             let table = format!("={name}[]");
-            let shown =
-                to_engine_syntax(if workbook.table(name).is_some() { &table } else { stored }, workbook, None, None);
+            let shown = to_engine_syntax(
+                if workbook.table(name).is_some() { &table } else { stored },
+                workbook,
+                None,
+                None,
+            );
             (name.to_owned(), if shown.starts_with('=') { shown } else { format!("={shown}") })
         });
         // `INDIRECT` looks up table columns as defined names.
@@ -134,7 +138,9 @@ impl CellInput {
     /// Builds the input for one cell, or `None` if the cell is not shown.
     pub fn from_cell(workbook: &Workbook, sheet: &Sheet, key: CellKey) -> Option<CellInput> {
         let (row, col) = sheet.position(key)?;
-        let input = sheet.cell(key).map_or(InputValue::Nothing, |cell| InputValue::from_cell(workbook, sheet, row, cell));
+        let input = sheet
+            .cell(key)
+            .map_or(InputValue::Nothing, |cell| InputValue::from_cell(workbook, sheet, row, cell));
         Some(CellInput { row, col, input })
     }
 }
@@ -150,7 +156,9 @@ impl InputValue {
             Cell::Number(number) => InputValue::Number(*number),
             Cell::Text(text) => InputValue::Text(text.clone()),
             Cell::Bool(value) => InputValue::Bool(*value),
-            Cell::Formula(stored) => InputValue::formula(to_engine_syntax(stored, workbook, Some(sheet.id()), Some(row))),
+            Cell::Formula(stored) => {
+                InputValue::formula(to_engine_syntax(stored, workbook, Some(sheet.id()), Some(row)))
+            }
         }
     }
 
@@ -171,7 +179,12 @@ pub(super) fn sheet_index_of(engine_name: &str) -> Option<usize> {
 }
 
 /// Converts a stored formula to engine syntax: engine sheet names, and addresses instead of table references.
-pub(super) fn to_engine_syntax(stored: &str, workbook: &Workbook, sheet: Option<&str>, row: Option<usize>) -> String {
+pub(super) fn to_engine_syntax(
+    stored: &str,
+    workbook: &Workbook,
+    sheet: Option<&str>,
+    row: Option<usize>,
+) -> String {
     let push_name = |out: &mut String, into: &Sheet| {
         let place = workbook.sheets().iter().position(|sheet| sheet.id() == into.id()).unwrap_or_default();
         out.push_str(&engine_name(place));

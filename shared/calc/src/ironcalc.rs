@@ -16,10 +16,10 @@ use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use super::dependency_graph::{Address, DependencyGraph};
 use super::input::{ABOUT_SHEETS, ANSWERS, CellInput, InputValue, PROBE, WorkbookInput, engine_name};
 use super::partial_recalculation::{PartialRecalculation, cell, is_blocked};
-use super::rewrite::{Rewriter, has_groups, formulas_with_residue};
+use super::rewrite::{Rewriter, formulas_with_residue, has_groups};
 use super::stepwise::{self, StepwiseEvaluation};
 use super::subtotals::{SkippedRows, without_skipped};
-use super::value::{LIMIT_ERROR, CalcValue};
+use super::value::{CalcValue, LIMIT_ERROR};
 use super::{Engine, EngineError, formatter};
 
 /// Maximum recalculations when results need more rows or sums leave a rounding residue.
@@ -184,7 +184,8 @@ impl IronCalc {
         let mut any = false;
         for (sheet, formulas) in self.model.workbook.worksheets.iter().zip(&mut self.model.parsed_formulas) {
             for formula in formulas_with_residue(sheet) {
-                any |= formulas.get_mut(formula).is_some_and(|(sum, _)| self.rewriter.snap_top_level_sum(sum));
+                any |=
+                    formulas.get_mut(formula).is_some_and(|(sum, _)| self.rewriter.snap_top_level_sum(sum));
             }
         }
         any

@@ -56,8 +56,12 @@ impl ExcludedFormulas {
 }
 
 /// Returns these formulas and their precedents. Each comes after those it references by address.
-pub(super) fn dependency_order(workbook: &WorkbookInput, wanted: impl Iterator<Item = CellCoords>) -> Vec<CellCoords> {
-    let mut left: BTreeSet<CellCoords> = workbook.formulas().map(|(sheet, row, col)| (sheet, col, row)).collect();
+pub(super) fn dependency_order(
+    workbook: &WorkbookInput,
+    wanted: impl Iterator<Item = CellCoords>,
+) -> Vec<CellCoords> {
+    let mut left: BTreeSet<CellCoords> =
+        workbook.formulas().map(|(sheet, row, col)| (sheet, col, row)).collect();
     let mut order = Vec::new();
     for at @ (sheet, row, col) in wanted {
         let with_reads = |at| (at, references(workbook, at).collect::<Vec<_>>());

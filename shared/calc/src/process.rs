@@ -20,7 +20,7 @@ use rustix::process::{Resource, Rlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 use shared::limits::{CALCULATED_CELLS_MAX, CALCULATION_MEMORY_BYTES_MAX, CALCULATION_SECONDS_MAX};
 
-use super::evaluator::{CalcBatch, Evaluator, CalcOutcome};
+use super::evaluator::{CalcBatch, CalcOutcome, Evaluator};
 use super::{STACK_BYTES, wire};
 
 /// Flag that starts a binary as an evaluator. Two limits follow: bytes of memory and seconds per calculation.
@@ -123,7 +123,10 @@ fn serve(work: HandlerFactory, memory_bytes: u64, at_most: Duration) -> Result<E
 }
 
 /// Waits for a response until this process has used `at_most` CPU time, which takes longer on a busy machine.
-fn recv_within_cpu_limit(values: &Receiver<Vec<u8>>, at_most: Duration) -> std::result::Result<Vec<u8>, RecvTimeoutError> {
+fn recv_within_cpu_limit(
+    values: &Receiver<Vec<u8>>,
+    at_most: Duration,
+) -> std::result::Result<Vec<u8>, RecvTimeoutError> {
     let used = || Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
     let end = used() + at_most;
     for _ in 0..WAITS_MAX {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use rustidocs_sheet::action::{SheetAction, DimensionRange};
+use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::exchange::csv::{self, TooSparse};
 use rustidocs_sheet::grid::address::parse_cell;
-use rustidocs_sheet::{Axis, CellKey, CellRange, SheetEdit, Filter, Position, SheetDocument};
+use rustidocs_sheet::{Axis, CellKey, CellRange, Filter, Position, SheetDocument, SheetEdit};
 use shared::limits::{CSV_SEPARATOR_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::view::export;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 
-use super::evaluator::{CalcBatch, ComputedCell, CalcOutcome};
+use super::evaluator::{CalcBatch, CalcOutcome, ComputedCell};
 use super::input::{CellInput, InputValue, SheetInput, WorkbookInput};
 use super::subtotals::SkippedRows;
 use super::value::CalcValue;
@@ -206,7 +206,9 @@ mod tests {
     fn input() -> impl Strategy<Value = InputValue> {
         prop_oneof![
             Just(InputValue::Nothing),
-            any::<f64>().prop_filter("equal to itself", |number| !number.is_nan()).prop_map(InputValue::Number),
+            any::<f64>()
+                .prop_filter("equal to itself", |number| !number.is_nan())
+                .prop_map(InputValue::Number),
             ".{0,9}".prop_map(|text| InputValue::Text(text.into())),
             any::<bool>().prop_map(InputValue::Bool),
             "=.{0,9}".prop_map(|text| InputValue::Formula(text.into())),

@@ -142,7 +142,8 @@ fn non_evaluator_binary_yields_limit_error() {
 #[test]
 fn engine_exits_with_its_evaluator() {
     const SECONDS: u64 = 3_599;
-    let mut fixture = Fixture::with_program(Program { seconds: SECONDS, ..Program::new(workspace_binary(SERVER)) });
+    let mut fixture =
+        Fixture::with_program(Program { seconds: SECONDS, ..Program::new(workspace_binary(SERVER)) });
     fixture.fill_column(0, &["=MAP(SEQUENCE(1000000),LAMBDA(x,SUM(SEQUENCE(1000000))))".to_owned()]);
     wait::until("the engine runs", || count_processes(SECONDS) == 1);
     drop(fixture);
@@ -185,6 +186,7 @@ fn checkpoints_exclude_later_edits() {
     });
     fixture.fill_column(1, &[String::new()]);
     let sheet = &fixture.document.workbook().sheets()[0];
-    let doubled = checkpoints.map(|it| it.wait(LONG).unwrap().display_text(sheet, sheet.key_at(0, 1).unwrap()));
+    let doubled =
+        checkpoints.map(|it| it.wait(LONG).unwrap().display_text(sheet, sheet.key_at(0, 1).unwrap()));
     assert_eq!(doubled, ["2", "4", "6"]);
 }

@@ -5,7 +5,7 @@ pub mod notifications;
 
 use notifications::ChangeTopic;
 use rustidocs_document::catalog::meta::LAST_FIELD;
-use rustidocs_document::catalog::{MetaLookup, Meta, Search, Sharing};
+use rustidocs_document::catalog::{Meta, MetaLookup, Search, Sharing};
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::time::{Duration, now_ms};
 use shared::limits::DOCUMENTS_LISTED_MAX;
@@ -56,7 +56,10 @@ impl Catalog {
         reads.extend(keys[1..].iter().map(|key| Command::new("EXISTS").key(key)));
         for _ in 0..CREATE_TRIES {
             let is_free = |found: &[Value]| found.iter().all(|count| count.as_int() == Some(0));
-            match self.client.watched_transaction(keys, reads.clone(), |it| is_free(it).then(|| commands.clone())).await?
+            match self
+                .client
+                .watched_transaction(keys, reads.clone(), |it| is_free(it).then(|| commands.clone()))
+                .await?
             {
                 WatchOutcome::Done(_) => {
                     self.upsert_listing(id, &meta.workspace, meta.modified).await?;
@@ -111,7 +114,8 @@ impl Catalog {
         let ids = self.ids(workspace, 0, usize::MAX).await?;
         let (mut documents, mut skipped) = (Vec::new(), 0);
         for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
-            for meta in self.find_existing(ids).await?.into_iter().filter(|meta| search.matches(&meta.title)) {
+            for meta in self.find_existing(ids).await?.into_iter().filter(|meta| search.matches(&meta.title))
+            {
                 if skipped < offset {
                     skipped += 1;
                 } else if documents.len() < limit {
@@ -179,7 +183,10 @@ impl Catalog {
         let exists = |found: &[Value]| found.first().and_then(Value::as_int) == Some(1);
         for _ in 0..CREATE_TRIES {
             let read = vec![Command::new("HEXISTS").key(&key).arg("created")];
-            match self.client.watched_transaction(&[&key], read, |found| exists(found).then(|| vec![set.clone()])).await?
+            match self
+                .client
+                .watched_transaction(&[&key], read, |found| exists(found).then(|| vec![set.clone()]))
+                .await?
             {
                 WatchOutcome::Changed => {}
                 watched => return Ok(watched != WatchOutcome::NotWanted),
@@ -268,7 +275,12 @@ impl Catalog {
     /// # Errors
     ///
     /// [`ClientError`] if the cluster is unreachable or rejects the command.
-    pub async fn upsert_listing(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), ClientError> {
+    pub async fn upsert_listing(
+        &self,
+        id: &DocumentId,
+        workspace: &str,
+        time_ms: u64,
+    ) -> Result<(), ClientError> {
         let list = Command::new("ZADD")
             .key(workspace_key(workspace))
             .arg(time_ms.to_string())

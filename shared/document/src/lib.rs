@@ -36,12 +36,12 @@ pub mod cluster;
 pub mod guard;
 pub mod history;
 pub mod other_roots;
-pub mod users;
 pub mod rich;
 pub mod roots;
 pub mod text;
 pub mod undo;
 pub mod update;
+pub mod users;
 
 pub use guard::{ApplyOutcome, Document, rebuild};
 pub use roots::META;

@@ -13,7 +13,7 @@ use super::guard::{Items, Lists};
 use super::roots::{CONTENT, META, OF_SHEET};
 use super::update::BadUpdate;
 use super::update::content::ItemContent;
-use super::update::parser::{UpdateBlock, BlockKind, Parent};
+use super::update::parser::{BlockKind, Parent, UpdateBlock};
 
 /// A document's additional root types.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, utoipa::ToSchema)]
@@ -65,7 +65,11 @@ pub fn list(kind: DocumentKind, document: &[u8]) -> Result<OtherRoots, BadUpdate
 /// # Errors
 ///
 /// The bytes are not a valid document.
-pub fn removal_updates(kind: DocumentKind, document: &[u8], name: Option<&str>) -> Result<Vec<Vec<u8>>, BadUpdate> {
+pub fn removal_updates(
+    kind: DocumentKind,
+    document: &[u8],
+    name: Option<&str>,
+) -> Result<Vec<Vec<u8>>, BadUpdate> {
     let lists = Lists::read(kind, document)?;
     let items = lists.items();
     let wanted = find(kind, &lists, &items).filter(|found| name.is_none_or(|name| found.root.name == name));
@@ -105,7 +109,8 @@ fn size<'a>(block: &UpdateBlock<'a>, lists: &Lists<'a>, items: &Items<'_, 'a>) -
     if let ItemContent::Type(_) = content(block) {
         let parent = Parent::Type(block.id);
         for key in lists.keys(parent).map(Some).chain([None]) {
-            bytes += items.live(parent, key).into_iter().map(|block| size(block, lists, items)).sum::<usize>();
+            bytes +=
+                items.live(parent, key).into_iter().map(|block| size(block, lists, items)).sum::<usize>();
         }
     }
     bytes

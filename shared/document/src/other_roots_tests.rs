@@ -75,7 +75,11 @@ fn lists_and_removes_data_of_any_type_anywhere_in_a_text_document() {
         assert_ne!(document.extra_blocks(), 0, "{name}");
 
         remove(&mut document, None);
-        assert_eq!((list_roots(&document).count, text::plain_text(&document).unwrap()), (0, "mine".into()), "{name}");
+        assert_eq!(
+            (list_roots(&document).count, text::plain_text(&document).unwrap()),
+            (0, "mine".into()),
+            "{name}"
+        );
         assert!(document.snapshot().unwrap().len() < 200, "{name}: the bytes are gone");
         assert!(text::contents::Contents::read(&document).unwrap().is_plain_text());
     }
@@ -128,7 +132,8 @@ fn spreadsheet_rejects_other_roots_and_removes_published_ones() {
         (CONTENT, text_update()),
     ];
     let name = build_update(4, |txn| _ = txn.get_or_insert_map(NAMES).insert(txn, "one", "1"));
-    let sheet = build_update(5, |txn| _ = txn.get_or_insert_map(SHEETS).insert(txn, "s0", MapPrelim::default()));
+    let sheet =
+        build_update(5, |txn| _ = txn.get_or_insert_map(SHEETS).insert(txn, "s0", MapPrelim::default()));
     for (root, update) in updates {
         let mut document = merge_updates(DocumentKind::Sheet, std::slice::from_ref(&sheet));
         assert_eq!((document.accept(&name), document.extra_blocks()), (Ok(ApplyOutcome::New), 0));

@@ -10,7 +10,7 @@ use shared::limits::UNDO_STEPS_MAX;
 use yrs::branch::Branch;
 use yrs::undo::{Options, StackItem, UndoManager};
 
-use super::guard::{EnginePanic, Document, LOCAL};
+use super::guard::{Document, EnginePanic, LOCAL};
 
 /// Edits less than this many milliseconds apart form one undo step (Yjs `captureTimeout`).
 const STEP_MS: u64 = 500;
@@ -125,7 +125,11 @@ impl Undo {
     /// # Errors
     ///
     /// [`EnginePanic`] if the merge engine fails or panics, or a transaction on the document is still open.
-    pub fn apply_step(&mut self, direction: Direction, document: &mut Document) -> Result<Option<Vec<u8>>, EnginePanic> {
+    pub fn apply_step(
+        &mut self,
+        direction: Direction,
+        document: &mut Document,
+    ) -> Result<Option<Vec<u8>>, EnginePanic> {
         let updates: Arc<Mutex<Vec<Vec<u8>>>> = Arc::default();
         let sink = updates.clone();
         let before = document.state_vector();
@@ -143,8 +147,10 @@ impl Undo {
             return Err(EnginePanic);
         }
         let updates = std::mem::take(&mut *updates.lock());
-        let updates: Vec<_> =
-            updates.into_iter().map(|update| document.record_local_change(update)).collect::<Result<_, _>>()?;
+        let updates: Vec<_> = updates
+            .into_iter()
+            .map(|update| document.record_local_change(update))
+            .collect::<Result<_, _>>()?;
         Ok(match updates.len() {
             0 => None,
             1 => updates.into_iter().next(),

@@ -4,10 +4,10 @@ use rustidocs_calc::Values;
 use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_calc::view::validation::ValidationResult;
 use rustidocs_document::users::collaborator::is_color;
-use rustidocs_sheet::action::{SheetAction, FontStyle};
+use rustidocs_sheet::action::{FontStyle, SheetAction};
 use rustidocs_sheet::data::search::Replacement;
-use rustidocs_sheet::style::rules::Rule;
 use rustidocs_sheet::style::parse_link;
+use rustidocs_sheet::style::rules::Rule;
 use rustidocs_sheet::{
     Axis, CellRange, ChartAction, ChartChange, EditError, Position, SheetChange, SheetDocument, SheetId,
     StyleChange,
@@ -83,7 +83,8 @@ fn dispatch(
         Operation::Copy { range, cut } => {
             let range = scope.range(&range)?;
             user.bounds.check_copy(scope.sheet, values, range)?;
-            let (copied, html) = ClipboardCells::capture(document, values, &sheet, range, cut && user.can_write())?;
+            let (copied, html) =
+                ClipboardCells::capture(document, values, &sheet, range, cut && user.can_write())?;
             let content = ClipboardContent { text: copied.text().to_owned(), html };
             // A read-only user can only paste elsewhere, so the external formats suffice.
             user.clipboard = user.can_write().then_some(copied);
@@ -106,13 +107,18 @@ fn dispatch(
                 return Err(EditError::TooLarge.into());
             }
             return Ok(document
-                .apply_actions(&sheet, &[SheetAction::Freeze(Axis::Row, rows), SheetAction::Freeze(Axis::Col, cols)])?
+                .apply_actions(
+                    &sheet,
+                    &[SheetAction::Freeze(Axis::Row, rows), SheetAction::Freeze(Axis::Col, cols)],
+                )?
                 .into());
         }
         Operation::Paste { range, text, html } => {
             let (into, html) = (scope.range(&range)?, html.as_deref());
             user.bounds.check_paste(into, &text, html)?;
-            return Ok(ClipboardCells::paste(&mut user.clipboard, document, &sheet, into, &text, html)?.into());
+            return Ok(
+                ClipboardCells::paste(&mut user.clipboard, document, &sheet, into, &text, html)?.into()
+            );
         }
         Operation::Replace { query, with, at } => {
             let only = at.map(|at| scope.cell(&at)).transpose()?;
@@ -125,7 +131,10 @@ fn dispatch(
         Operation::Type { at, text } => {
             // A script gets an error, but a user may have typed this hours ago.
             if let Some(key) = scope.deleted_cell(&at).filter(|_| user.seen.is_some()) {
-                return Ok(document.type_into_deleted(&sheet, key, &text)?.ok_or(CommandRejection::Gone)?.into());
+                return Ok(document
+                    .type_into_deleted(&sheet, key, &text)?
+                    .ok_or(CommandRejection::Gone)?
+                    .into());
             }
             let at = scope.cell(&at)?;
             match values.validate(scope.workbook, &sheet, at, &text) {
@@ -138,7 +147,11 @@ fn dispatch(
         Operation::Merge { range } => {
             let merge = SheetAction::Merge(scope.range(&range)?);
             user.bounds.check(scope.sheet, &merge)?;
-            notices.extend(Some(merge.discarded_cell_count(scope.sheet)).filter(|cells| *cells > 0).map(CommandNotice::Emptied));
+            notices.extend(
+                Some(merge.discarded_cell_count(scope.sheet))
+                    .filter(|cells| *cells > 0)
+                    .map(CommandNotice::Emptied),
+            );
             merge
         }
         Operation::NameCells { range, name } => {
@@ -163,7 +176,9 @@ fn dispatch(
             match &mut change {
                 StyleChange::Color(color) | StyleChange::Fill(color) => check_color(color.as_deref())?,
                 StyleChange::Borders(_, Some(border)) => check_color(border.color.as_deref())?,
-                StyleChange::Link(Some(target)) => *target = parse_link(target).ok_or(CommandRejection::NoLink)?,
+                StyleChange::Link(Some(target)) => {
+                    *target = parse_link(target).ok_or(CommandRejection::NoLink)?
+                }
                 _ => {}
             }
             SheetAction::Format(scope.range(&range)?, change)
@@ -175,7 +190,9 @@ fn dispatch(
         Operation::Delete { range, axis } => SheetAction::Delete(scope.dimension_range(&range, axis)?),
         Operation::Hide { range, axis } => SheetAction::Hide(scope.dimension_range(&range, axis)?),
         Operation::Show { range, axis } => SheetAction::Show(scope.dimension_range(&range, axis)?),
-        Operation::Resize { range, axis, pixels } => SheetAction::Resize(scope.dimension_range(&range, axis)?, pixels),
+        Operation::Resize { range, axis, pixels } => {
+            SheetAction::Resize(scope.dimension_range(&range, axis)?, pixels)
+        }
         Operation::Note { at, text } => SheetAction::Note(scope.cell(&at)?, user.name.clone(), text),
         Operation::DeleteNotes { range } => SheetAction::DeleteNotes(scope.range(&range)?),
         Operation::Validate { range, source, strict } => {

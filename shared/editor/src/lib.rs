@@ -33,10 +33,10 @@
 //! - `oracle` (feature `testing`): models the intent of users concurrently editing a price list.
 
 mod apply;
-pub mod limits;
 pub mod command;
 pub mod comments;
 pub mod draft;
+pub mod limits;
 #[cfg(any(test, feature = "testing"))]
 pub mod oracle;
 pub mod outcome;
@@ -48,9 +48,9 @@ pub mod user;
 pub mod values;
 
 pub use apply::apply;
-pub use limits::CommandLimits;
 pub use command::{ChartUpdate, Command, Operation};
 pub use draft::Draft;
+pub use limits::CommandLimits;
 pub use outcome::{CommandNotice, CommandOutcome, CommandRejection};
 pub use reference::{CellRef, Index, RangeRef};
 pub use table_command::TableOperation;

@@ -2,7 +2,7 @@
 
 use rustidocs_calc::Values;
 use rustidocs_sheet::{
-    SheetAction, Axis, Cell, CellRange, Condition, EditError, PersonalFilters, Position, Sheet, StyleChange,
+    Axis, Cell, CellRange, Condition, EditError, PersonalFilters, Position, Sheet, SheetAction, StyleChange,
 };
 use shared::limits::{
     CELL_TEXT_BYTES_MAX, FILTER_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_ACTION_CELLS_MAX,
@@ -55,7 +55,9 @@ impl CommandLimits {
             | SheetAction::Show(lines)
             | SheetAction::Resize(lines, _)
             | SheetAction::Move(lines, _) => check(lines.count <= SHEET_ACTION_LINES_MAX),
-            SheetAction::Replace(replacement) => check_replacement(&replacement.query.text, &replacement.with),
+            SheetAction::Replace(replacement) => {
+                check_replacement(&replacement.query.text, &replacement.with)
+            }
             SheetAction::Autofill(from, into, _) => check_fill(sheet, *from, *into),
             _ => Ok(()),
         })
@@ -65,11 +67,21 @@ impl CommandLimits {
         self.if_shared(|| check(cells <= SHEET_ACTION_CELLS_MAX))
     }
 
-    pub(crate) fn check_copy(self, sheet: &Sheet, values: &Values, range: CellRange) -> Result<(), CommandRejection> {
+    pub(crate) fn check_copy(
+        self,
+        sheet: &Sheet,
+        values: &Values,
+        range: CellRange,
+    ) -> Result<(), CommandRejection> {
         self.if_shared(|| check_copy(sheet, values, range, values.used_extent(sheet)))
     }
 
-    pub(crate) fn check_paste(self, into: CellRange, text: &str, html: Option<&str>) -> Result<(), CommandRejection> {
+    pub(crate) fn check_paste(
+        self,
+        into: CellRange,
+        text: &str,
+        html: Option<&str>,
+    ) -> Result<(), CommandRejection> {
         self.if_shared(|| check_paste(into, text, html))
     }
 
@@ -116,7 +128,12 @@ fn check_filters(sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandReje
 
 /// Rejects copying too many cells, or more text than a browser can paste. Number formats count too, since a
 /// short number can have a long format.
-fn check_copy(sheet: &Sheet, values: &Values, range: CellRange, used: Position) -> Result<(), CommandRejection> {
+fn check_copy(
+    sheet: &Sheet,
+    values: &Values,
+    range: CellRange,
+    used: Position,
+) -> Result<(), CommandRejection> {
     let range = clamp_to_used(range, used);
     if range.cells() > COPIED_CELLS_MAX {
         return Err(CommandRejection::Edit(EditError::TooLarge));

@@ -94,7 +94,10 @@ impl ListEditor {
         let list = self.list;
         let rows = initial_records().zip(2..).map(|((name, price), row)| {
             let formulas = format!("=B{row}/SUM($B$2:$B$7)\t=SUM(B$1:B{row})");
-            format!("{name}\t{price}\t{}\t\tlabel{row}\n", if list == PriceListKind::Table { &formulas } else { "\t" })
+            format!(
+                "{name}\t{price}\t{}\t\tlabel{row}\n",
+                if list == PriceListKind::Table { &formulas } else { "\t" }
+            )
         });
         let text = format!("name\tprice\tshare\trunning\n{}", String::from_iter(rows));
         let total = if list == PriceListKind::TableWithoutFormulas { "" } else { "=SUM(B2:B7)" };
@@ -276,7 +279,8 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
     found.sort_by(|one, other| one.0.cmp(&other.0));
     let total: f64 = records.values().sum();
     assert_eq!(found, Vec::from_iter(records), "records");
-    let beside = (0..sheet.used_extent().0).map(|row| view.text(row, LABEL)).filter(|label| !label.is_empty());
+    let beside =
+        (0..sheet.used_extent().0).map(|row| view.text(row, LABEL)).filter(|label| !label.is_empty());
     let mut beside: Vec<_> = beside.collect();
     beside.sort();
     if is_conflict_free {

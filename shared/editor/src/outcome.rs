@@ -1,6 +1,6 @@
 //! The result of a command, or the reason it was rejected.
 
-use rustidocs_sheet::{SheetEdit, EditError, Position, Selection};
+use rustidocs_sheet::{EditError, Position, Selection, SheetEdit};
 
 /// The result of a successful command.
 #[derive(Debug, Clone, Default, PartialEq)]

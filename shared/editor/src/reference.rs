@@ -121,7 +121,8 @@ impl<'w> SheetScope<'w> {
     /// Returns the key of a cell whose row or column was deleted.
     pub(crate) fn deleted_cell(&self, cell: &CellRef) -> Option<CellKey> {
         let CellRef::Indices([Index::Id(row), Index::Id(col)]) = cell else { return None };
-        let key = CellKey { row: self.sheet.rows().key_for_id(row)?, col: self.sheet.cols().key_for_id(col)? };
+        let key =
+            CellKey { row: self.sheet.rows().key_for_id(row)?, col: self.sheet.cols().key_for_id(col)? };
         self.sheet.position(key).is_none().then_some(key)
     }
 
@@ -129,7 +130,11 @@ impl<'w> SheetScope<'w> {
         Ok(self.selection(reference)?.range())
     }
 
-    pub(crate) fn dimension_range(&self, reference: &RangeRef, axis: Axis) -> Result<DimensionRange, CommandRejection> {
+    pub(crate) fn dimension_range(
+        &self,
+        reference: &RangeRef,
+        axis: Axis,
+    ) -> Result<DimensionRange, CommandRejection> {
         Ok(DimensionRange::from_selection(axis, &self.selection(reference)?))
     }
 }

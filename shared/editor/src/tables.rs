@@ -6,9 +6,10 @@ use rustidocs_calc::Values;
 use rustidocs_calc::view::filter::{FilterChange, FilterUpdate};
 use rustidocs_calc::view::region::Region;
 use rustidocs_calc::view::sort::SortKey;
-use rustidocs_sheet::action::{SheetAction, DimensionRange};
+use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::{
-    Axis, CellRange, EditError, PersonalFilter, PersonalFilters, Position, Selection, Sheet, SheetDocument, SheetId,
+    Axis, CellRange, EditError, PersonalFilter, PersonalFilters, Position, Selection, Sheet, SheetDocument,
+    SheetId,
 };
 use shared::limits::{FITTED_COLS_MAX, SORT_KEYS_MAX};
 
@@ -65,7 +66,8 @@ pub(crate) fn apply(
                 (None, Some(last_row)) => CellRange { last_row, ..from }.into(),
                 (None, None) => return Ok(CommandOutcome::default()),
             };
-            let outcome = perform_action(document, user, sheet, &SheetAction::Autofill(from, into.range(), copies))?;
+            let outcome =
+                perform_action(document, user, sheet, &SheetAction::Autofill(from, into.range(), copies))?;
             return Ok(CommandOutcome { selection: Some(into), ..outcome });
         }
         TableOperation::InsertAfter { range, axis } => {
@@ -80,7 +82,10 @@ pub(crate) fn apply(
                 return Ok(CommandOutcome::default());
             };
             let outcome = perform_action(document, user, sheet, &SheetAction::Move(lines, to))?;
-            return Ok(CommandOutcome { selection: Some(selection_after_move(selection, lines, to)), ..outcome });
+            return Ok(CommandOutcome {
+                selection: Some(selection_after_move(selection, lines, to)),
+                ..outcome
+            });
         }
         TableOperation::Freeze { axis, count } => {
             return perform_action(document, user, sheet, &SheetAction::Freeze(axis, count));
@@ -161,7 +166,9 @@ fn outline(
     change: OutlineChange,
 ) -> Result<CommandOutcome, CommandRejection> {
     let action = match change {
-        OutlineChange::Group | OutlineChange::Ungroup => SheetAction::Group(lines, change == OutlineChange::Group),
+        OutlineChange::Group | OutlineChange::Ungroup => {
+            SheetAction::Group(lines, change == OutlineChange::Group)
+        }
         _ => SheetAction::Collapse(lines, change == OutlineChange::Collapse),
     };
     let outcome = perform_action(document, user, id, &action)?;
@@ -182,8 +189,11 @@ fn fit(scope: &SheetScope<'_>, widths: &[(Index, f64)]) -> Result<Vec<SheetActio
         return Err(EditError::TooLarge.into());
     }
     let resize = |(col, text): &(Index, f64)| {
-        let width =
-            if *text > 0.0 { text.clamp(FITTED_WIDTH_MIN, FITTED_WIDTH_MAX) } else { Axis::Col.default_size() };
+        let width = if *text > 0.0 {
+            text.clamp(FITTED_WIDTH_MIN, FITTED_WIDTH_MAX)
+        } else {
+            Axis::Col.default_size()
+        };
         let at = scope.index(Axis::Col, col)?;
         Ok(SheetAction::Resize(DimensionRange { axis: Axis::Col, at, count: 1 }, width.ceil()))
     };

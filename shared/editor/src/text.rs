@@ -69,7 +69,10 @@ pub struct TextOutcome {
 ///
 /// The command is for a different kind of text, the target is missing or ambiguous, or the result would be
 /// too long. Nothing is changed.
-pub fn apply_to_text(document: &mut TextDocument, command: TextCommand) -> Result<TextOutcome, CommandRejection> {
+pub fn apply_to_text(
+    document: &mut TextDocument,
+    command: TextCommand,
+) -> Result<TextOutcome, CommandRejection> {
     if !matches!(command, TextCommand::AppendRich { .. }) {
         check_plain(document)?;
     }
@@ -136,7 +139,11 @@ impl TextTarget {
 /// # Errors
 ///
 /// The search text is empty or not found, or it occurs more than once and `all` is false.
-pub fn find(document: &TextDocument, wanted: &str, all: bool) -> Result<Vec<(usize, usize)>, CommandRejection> {
+pub fn find(
+    document: &TextDocument,
+    wanted: &str,
+    all: bool,
+) -> Result<Vec<(usize, usize)>, CommandRejection> {
     let (text, wanted) = (document.visible().to_string(), normalize_newlines(wanted));
     if wanted.is_empty() {
         return Err(CommandRejection::NoPlace("the search text is empty"));

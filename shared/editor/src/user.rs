@@ -3,7 +3,9 @@
 use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_document::users::AccessRole;
 use rustidocs_sheet::conflict::SeenToken;
-use rustidocs_sheet::{AuthorId, CellKey, InputContext, PersonalFilters, Position, Selection, Sheet, SheetId};
+use rustidocs_sheet::{
+    AuthorId, CellKey, InputContext, PersonalFilters, Position, Selection, Sheet, SheetId,
+};
 
 use crate::limits::CommandLimits;
 

@@ -3,7 +3,7 @@
 use rustidocs_calc::Values;
 use rustidocs_calc::view::validation::ValidationResult;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument, SheetId, CellInput, formula};
+use rustidocs_sheet::{Axis, CellInput, CellRange, EditError, Position, SheetDocument, SheetId, formula};
 use serde::{Deserialize, Serialize};
 use shared::limits::CELL_TEXT_BYTES_MAX;
 use ts_rs::TS;
@@ -56,8 +56,10 @@ pub(crate) fn enter(
     for (row, cells) in rows.iter().enumerate() {
         for (col, value) in cells.iter().enumerate() {
             let at = Position { row: first.row + row, col: first.col + col };
-            let refused = |reason| CommandRejection::Value { at: Position { row, col }, reason: Box::new(reason) };
-            if check(&scope, values, at, value, raw).map_err(refused)? == ValidationResult::Unlisted && notices.is_empty()
+            let refused =
+                |reason| CommandRejection::Value { at: Position { row, col }, reason: Box::new(reason) };
+            if check(&scope, values, at, value, raw).map_err(refused)? == ValidationResult::Unlisted
+                && notices.is_empty()
             {
                 notices.push(CommandNotice::Unlisted);
             }
@@ -75,7 +77,8 @@ pub(crate) fn enter(
         Some(_) => document.enter_values(sheet, &typed, exact)?,
         None => document.add_rows(sheet, new_rows, &typed, exact)?,
     };
-    let mut outcome = CommandOutcome { selection: Some(CellRange::between(first, last).into()), ..edit.into() };
+    let mut outcome =
+        CommandOutcome { selection: Some(CellRange::between(first, last).into()), ..edit.into() };
     outcome.notices.extend(notices);
     Ok(outcome)
 }
@@ -100,11 +103,15 @@ fn check(
         _ if workbook.validation_at(sheet, at).is_none() => return Ok(ValidationResult::Listed),
         CellValue::Text(text) if raw && !text.is_empty() => format!("'{text}"),
         CellValue::Text(text) => text.clone(),
-        CellValue::Number(number) => rustidocs_sheet::format::format_value(*number, None, scope.sheet.locale()),
+        CellValue::Number(number) => {
+            rustidocs_sheet::format::format_value(*number, None, scope.sheet.locale())
+        }
         CellValue::Bool(value) => value.to_string(),
         CellValue::Empty => String::new(),
     };
-    Some(values.validate(workbook, sheet, at, &typed)).filter(|fit| *fit != ValidationResult::Refused).ok_or(CommandRejection::NotListed)
+    Some(values.validate(workbook, sheet, at, &typed))
+        .filter(|fit| *fit != ValidationResult::Refused)
+        .ok_or(CommandRejection::NotListed)
 }
 
 #[cfg(test)]

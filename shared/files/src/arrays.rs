@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
-use rustidocs_sheet::{CellRange, Position, CellInput};
+use rustidocs_sheet::{CellInput, CellRange, Position};
 use shared::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
 
 use super::FileError;
@@ -99,8 +99,11 @@ mod tests {
 
     #[test]
     fn oversized_array_formula_keeps_values_and_is_reported_lost() {
-        let cell =
-            |row, formula| ImportedCell { at: Position { row, col: 0 }, value: CellInput::Bool(true), formula };
+        let cell = |row, formula| ImportedCell {
+            at: Position { row, col: 0 },
+            value: CellInput::Bool(true),
+            formula,
+        };
         let cells = vec![cell(0, Some("=B:B>0".to_owned())), cell(SPILL_CELLS_MAX, None)];
         let (mut arrays, mut losses) = (ArrayFormulas::default(), Losses::default());
         arrays.add(CellRange::between(cells[0].at, cells[1].at), false).unwrap();

@@ -2,7 +2,7 @@
 //! counted as a loss and flagged with a note.
 
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedNote};
-use rustidocs_sheet::{Position, CellInput};
+use rustidocs_sheet::{CellInput, Position};
 use shared::limits::FILE_NOTED_VALUES_MAX;
 
 use super::losses::{Losses, Lost};

@@ -10,16 +10,16 @@ use std::thread;
 
 use rustidocs_calc::evaluator::ComputedCell;
 use rustidocs_calc::ironcalc::IronCalc;
-use rustidocs_calc::{Engine, InputValue, STACK_BYTES, CalcValue, WorkbookInput};
+use rustidocs_calc::{CalcValue, Engine, InputValue, STACK_BYTES, WorkbookInput};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedWorkbook};
 use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with};
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::grid::address::cell_name;
-use rustidocs_sheet::{CellRange, SheetEdit, Position, SheetDocument, CellInput};
+use rustidocs_sheet::{CellInput, CellRange, Position, SheetDocument, SheetEdit};
 use shared::limits::{FILE_COMPARISON_SECONDS_MAX, FILE_NOTED_FORMULAS_MAX};
 
-use super::export::compute;
 use super::cached_values::{AUTHOR, error_formula, replace_with_value};
+use super::export::compute;
 use super::losses::{Losses, Lost};
 use super::xlsx::formula::{add_implicit_intersection, range_names};
 
@@ -58,7 +58,11 @@ enum Difference {
 
 /// Calculates a document created from `book` and compares its values. Adds a note to the first formulas that
 /// differ.
-pub(super) fn compare(book: &ImportedWorkbook, document: &mut SheetDocument, edit: &mut SheetEdit) -> Comparison {
+pub(super) fn compare(
+    book: &ImportedWorkbook,
+    document: &mut SheetDocument,
+    edit: &mut SheetEdit,
+) -> Comparison {
     let mut found = Comparison::default();
     if !book.has_cached_values() {
         return found;
@@ -163,7 +167,8 @@ fn mark_unknown(mut input: WorkbookInput, differences: &mut BTreeMap<(usize, Pos
     let mark = || {
         let mut engine = IronCalc::new().ok()?;
         engine.load(&input).ok()?;
-        let unknown = differences.iter_mut().filter(|((place, at), _)| !engine.is_supported(*place, at.row, at.col));
+        let unknown =
+            differences.iter_mut().filter(|((place, at), _)| !engine.is_supported(*place, at.row, at.col));
         unknown.for_each(|(_, difference)| *difference = Difference::Unknown);
         Some(())
     };
@@ -201,7 +206,12 @@ impl Comparison {
 
     /// Repairs differing formulas, replacing unsupported ones with their cached values. Returns true if
     /// anything changed.
-    pub(super) fn repair(&self, book: &mut ImportedWorkbook, remedy: RepairStrategy, losses: &mut Losses) -> bool {
+    pub(super) fn repair(
+        &self,
+        book: &mut ImportedWorkbook,
+        remedy: RepairStrategy,
+        losses: &mut Losses,
+    ) -> bool {
         if self.differences.is_empty() {
             return false;
         }
@@ -209,7 +219,8 @@ impl Comparison {
         let sheets: Vec<String> = book.sheets.iter().map(|sheet| sheet.name.clone()).collect();
         // A defined name has no cell.
         let nowhere = (sheets.len(), Position::default());
-        let differing = NameSet::matching(book, |formula| self.depends_on_difference(formula, nowhere, &sheets));
+        let differing =
+            NameSet::matching(book, |formula| self.depends_on_difference(formula, nowhere, &sheets));
         for (place, sheet) in book.sheets.iter_mut().enumerate() {
             let (sizes, mut freed) = (by_first_cell(&sheet.arrays), BTreeSet::new());
             for cell in &mut sheet.cells {
@@ -217,15 +228,15 @@ impl Comparison {
                 let Some(formula) = cell.formula.clone() else { continue };
                 let (body, size) = (formula.trim_start_matches('='), sizes.get(&cell.at));
                 let is_cause = || {
-                    !differing.any_used_in(&formula) && !self.depends_on_difference(&formula, (place, cell.at), &sheets)
+                    !differing.any_used_in(&formula)
+                        && !self.depends_on_difference(&formula, (place, cell.at), &sheets)
                 };
                 cell.formula = match (difference, remedy) {
                     (Difference::Unknown, _) | (_, RepairStrategy::KeepValues) => None,
                     (Difference::Error, RepairStrategy::KeepForErrors) if is_cause() => None,
                     (_, RepairStrategy::KeepForErrors) => continue,
-                    (_, RepairStrategy::Intersect) => {
-                        Some(add_implicit_intersection(&formula, &ranges)).filter(|new| *new != formula || !is_cause())
-                    }
+                    (_, RepairStrategy::Intersect) => Some(add_implicit_intersection(&formula, &ranges))
+                        .filter(|new| *new != formula || !is_cause()),
                     (Difference::Larger, _) if sheet.dynamic_arrays.binary_search(&cell.at).is_err() => {
                         Some(match size {
                             Some(range) => format!("=TAKE({body},{},{})", range.rows(), range.cols()),
@@ -312,10 +323,11 @@ fn is_same(theirs: &CellInput, ours: &CalcValue, iterates: bool) -> bool {
         }
         (CellInput::Bool(theirs), CalcValue::Bool(ours)) => theirs == ours,
         // LibreOffice has no booleans, only numbers formatted as such.
-        (CellInput::Number(number, _), CalcValue::Bool(value)) | (CellInput::Bool(value), CalcValue::Number(number)) => {
-            *number == f64::from(*value)
+        (CellInput::Number(number, _), CalcValue::Bool(value))
+        | (CellInput::Bool(value), CalcValue::Number(number)) => *number == f64::from(*value),
+        (CellInput::Text(theirs), CalcValue::Text(ours)) => {
+            theirs.split_whitespace().eq(ours.split_whitespace())
         }
-        (CellInput::Text(theirs), CalcValue::Text(ours)) => theirs.split_whitespace().eq(ours.split_whitespace()),
         // Applications report different errors for the same mistake. OpenDocument stores them all as an empty
         // string.
         (CellInput::Text(theirs), CalcValue::Error(_)) => theirs.is_empty() || theirs.starts_with('#'),

@@ -7,7 +7,7 @@ use rustidocs_sheet::{SheetDocument, Workbook};
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 
 use super::export::{ExportedFile, export};
-use super::{FileError, Format, ImportedSpreadsheet, Losses, ImportOptions, process};
+use super::{FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, process};
 
 /// Client id of the intermediate document, which is never shared.
 const CLIENT: u64 = 1;

@@ -1,6 +1,6 @@
 //! ISO 8601 dates, times and durations, as stored in files.
 
-use rustidocs_sheet::{InputContext, CellInput};
+use rustidocs_sheet::{CellInput, InputContext};
 
 /// Parses `2026-02-14`, `2026-02-14T12:30:00` or `PT02H30M00S` into a number, formatted to show every
 /// component. Anything else stays text.

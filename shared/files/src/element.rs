@@ -36,7 +36,9 @@ impl Element {
     /// Returns the outermost elements with this name, at any depth.
     pub(super) fn find_all(&self, name: &str) -> Vec<&Element> {
         let children = self.children.iter();
-        children.flat_map(|child| if child.name() == name { vec![child] } else { child.find_all(name) }).collect()
+        children
+            .flat_map(|child| if child.name() == name { vec![child] } else { child.find_all(name) })
+            .collect()
     }
 
     /// Returns the concatenated text of these elements.

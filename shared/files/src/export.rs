@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::thread;
 
-use rustidocs_calc::evaluator::{CalcBatch, ComputedCell, Evaluator, CalcOutcome};
+use rustidocs_calc::evaluator::{CalcBatch, CalcOutcome, ComputedCell, Evaluator};
 use rustidocs_calc::input::{InputValue, WorkbookInput};
 use rustidocs_calc::process::EngineProcess;
 use rustidocs_calc::view::export::{to_csv, to_json};
@@ -80,7 +80,9 @@ fn spill_ranges(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRang
         let Some((cells, ranges)) = input.sheets.get(sheet).zip(ranges.get_mut(sheet)) else { continue };
         // A range's cells are consecutive, and the first holds the formula.
         match ranges.last_mut() {
-            Some(range) if !cells.cells.get(&(row as u32, col as u32)).is_some_and(InputValue::is_formula) => {
+            Some(range)
+                if !cells.cells.get(&(row as u32, col as u32)).is_some_and(InputValue::is_formula) =>
+            {
                 (range.last_row, range.last_col) = (range.last_row.max(row), range.last_col.max(col));
             }
             _ => ranges.push(CellRange::cell(Position { row, col })),

@@ -4,10 +4,10 @@ use rustidocs_calc::view::rendered::RenderedCell;
 use rustidocs_sheet::chart::SheetImage;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::properties::PageSetup;
-use rustidocs_sheet::style::rules::{Operand, Rule, ColorStop, Test, Threshold};
+use rustidocs_sheet::style::rules::{ColorStop, Operand, Rule, Test, Threshold};
 use rustidocs_sheet::{
-    SheetAction, ChartAction, ChartChange, ChartKind, InputContext, SheetChange, SheetDocument, Stacking, Style,
-    StyleChange,
+    ChartAction, ChartChange, ChartKind, InputContext, SheetAction, SheetChange, SheetDocument, Stacking,
+    Style, StyleChange,
 };
 
 use super::losses::Lost;
@@ -80,7 +80,8 @@ fn formula_rules_color_scales_and_data_bars_survive_xlsx() {
 #[test]
 fn data_bar_limit_can_reference_a_cell() {
     let mut ours = budget();
-    let stops = [Threshold::Number(0.0), Threshold::Formula].map(|at| ColorStop { at, color: "#0000ff".into() });
+    let stops =
+        [Threshold::Number(0.0), Threshold::Formula].map(|at| ColorStop { at, color: "#0000ff".into() });
     let style = Style { number_format: Some(";;;".into()), ..Style::default() };
     let values = vec![Operand::Text("=$D$4*2".into())];
     let rule = Rule { test: Test::Bar, values, style, stops: stops.into(), is_open: true };
@@ -106,7 +107,8 @@ fn multi_range_charts_images_and_text_boxes_survive_xlsx() {
         let ranges = vec![range("A1", "A4"), range("D1", "D4")];
         ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::InsertApart(ranges))).unwrap();
         let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
-        ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
+        ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change))))
+            .unwrap();
         let drawn = |document: &SheetDocument| {
             let (workbook, sheet) = (document.workbook(), &document.workbook().sheets()[0]);
             values(workbook)
@@ -187,8 +189,10 @@ fn custom_table_style_colors_cells() {
         ["111111", "222222", "333333"].map(dxf).concat()
     );
     let bytes =
-        replace_in_parts(&file(&ours, Format::Xlsx).bytes, ("xl/styles", "<dxfs count=\"0\"/>", &own)).unwrap();
-    let bytes = replace_in_parts(&bytes, ("xl/tables/", "showColumnStripes=\"0", "showColumnStripes=\"1")).unwrap();
+        replace_in_parts(&file(&ours, Format::Xlsx).bytes, ("xl/styles", "<dxfs count=\"0\"/>", &own))
+            .unwrap();
+    let bytes =
+        replace_in_parts(&bytes, ("xl/tables/", "showColumnStripes=\"0", "showColumnStripes=\"1")).unwrap();
     assert_eq!(document(&bytes).1.count(Lost::TableDetails), 1, "built-in styles have no such stripes here");
     let style = &ours.workbook().sheets()[0].tables()[0].style;
     let (theirs, _) = document(&replace_in_parts(&bytes, ("xl/tables/", style, "Own")).unwrap());

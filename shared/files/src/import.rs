@@ -44,7 +44,11 @@ pub struct ImportedSpreadsheet {
 ///
 /// [`FileError::Unknown`] if it is not a spreadsheet, [`FileError::Locked`] if it is encrypted,
 /// [`FileError::Damaged`] if it cannot be parsed, [`FileError::TooLarge`] if it exceeds a limit.
-pub fn import(file: &[u8], options: &ImportOptions, client: ClientId) -> Result<ImportedSpreadsheet, FileError> {
+pub fn import(
+    file: &[u8],
+    options: &ImportOptions,
+    client: ClientId,
+) -> Result<ImportedSpreadsheet, FileError> {
     let locale = Locale::from_name(&options.locale);
     let (kind, began) = (detect_kind(file)?, Instant::now());
     let (mut book, mut losses) = match kind {
@@ -77,7 +81,9 @@ pub fn import(file: &[u8], options: &ImportOptions, client: ClientId) -> Result<
     }
     let remedies: &[RepairStrategy] = match kind {
         FileKind::OldXls | FileKind::Xlsb => &[RepairStrategy::Intersect, RepairStrategy::KeepValues],
-        FileKind::Xlsx | FileKind::Xls | FileKind::Ods | FileKind::Text => &[RepairStrategy::Cut, RepairStrategy::KeepForErrors],
+        FileKind::Xlsx | FileKind::Xls | FileKind::Ods | FileKind::Text => {
+            &[RepairStrategy::Cut, RepairStrategy::KeepForErrors]
+        }
     };
     for remedy in remedies {
         if has_time() && comparison.repair(&mut book, *remedy, &mut losses) {
@@ -114,7 +120,8 @@ fn detect_kind(file: &[u8]) -> Result<FileKind, FileError> {
     }
     if file.starts_with(ZIP) {
         let package = Package::open(file)?;
-        let kinds = [("content.xml", FileKind::Ods), ("xl/workbook.bin", FileKind::Xlsb), ("xl/", FileKind::Xlsx)];
+        let kinds =
+            [("content.xml", FileKind::Ods), ("xl/workbook.bin", FileKind::Xlsb), ("xl/", FileKind::Xlsx)];
         return kinds
             .iter()
             .find(|(part, _)| package.contains(part))

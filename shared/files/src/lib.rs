@@ -35,6 +35,7 @@
 
 mod arrays;
 mod binary;
+mod cached_values;
 mod comparison;
 pub mod convert;
 mod date_time;
@@ -44,7 +45,6 @@ pub mod export;
 pub mod extensions;
 mod format;
 pub mod import;
-mod cached_values;
 pub mod losses;
 mod ods;
 mod package;
@@ -58,7 +58,7 @@ pub use convert::{convert, values};
 pub use error::FileError;
 pub use export::export;
 pub use format::Format;
-pub use import::{ImportedSpreadsheet, ImportOptions};
+pub use import::{ImportOptions, ImportedSpreadsheet};
 pub use losses::Losses;
 pub use process::serve_if_requested;
 #[cfg(any(test, feature = "testing"))]

@@ -74,7 +74,10 @@ impl<'f> Package<'f> {
         part: &str,
         mut visit: impl FnMut(&BytesStart<'_>) -> Result<(), FileError>,
     ) -> Result<(), FileError> {
-        self.visit_events(part, |event| if let Event::Start(element) = event { visit(&element) } else { Ok(()) })
+        self.visit_events(
+            part,
+            |event| if let Event::Start(element) = event { visit(&element) } else { Ok(()) },
+        )
     }
 
     /// Visits a part's start tags, end tags and text in order. A missing part is treated as empty.
@@ -106,7 +109,12 @@ impl<'f> Package<'f> {
                 let text = |name| attribute(element, name).unwrap_or_default().into_owned();
                 let kind = text("Type").rsplit('/').next().unwrap_or_default().to_owned();
                 let address = quick_xml::escape::unescape(&text("Target")).unwrap_or_default().into_owned();
-                found.push(Relationship { id: text("Id"), kind, target: resolve_path(folder, &text("Target")), address });
+                found.push(Relationship {
+                    id: text("Id"),
+                    kind,
+                    target: resolve_path(folder, &text("Target")),
+                    address,
+                });
             }
             Ok(())
         })?;

@@ -8,7 +8,7 @@ use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_num
 use shared::protocol::state_vector::ClientId;
 
 use super::FileError;
-use super::import::{ImportedSpreadsheet, ImportOptions, import};
+use super::import::{ImportOptions, ImportedSpreadsheet, import};
 use super::losses::Losses;
 use super::prose::{self, Notes};
 
@@ -36,7 +36,11 @@ pub fn serve_if_requested() -> Option<std::process::ExitCode> {
 /// # Errors
 ///
 /// [`FileError::TooLarge`] if the file exceeds [`FILE_BYTES_MAX`] bytes, or any error from [`read_with`].
-pub fn read(file: &[u8], options: &ImportOptions, client: ClientId) -> Result<ImportedSpreadsheet, FileError> {
+pub fn read(
+    file: &[u8],
+    options: &ImportOptions,
+    client: ClientId,
+) -> Result<ImportedSpreadsheet, FileError> {
     match reader_for(file)? {
         Some(program) => read_with(&program, file, options, client),
         None => import(file, options, client),

@@ -10,8 +10,8 @@ use rustidocs_sheet::document::genesis::{FIRST_SHEET, genesis};
 use rustidocs_sheet::style::rules::{Rule, Test};
 use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style};
 use rustidocs_sheet::{
-    SheetAction, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
-    SheetDocument, Workbook,
+    Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
+    SheetAction, SheetDocument, Workbook,
 };
 
 use super::*;
@@ -35,8 +35,8 @@ pub(super) fn document(file: &[u8]) -> (SheetDocument, Losses) {
     // The service joins the updates, and reads them without the merge engine.
     let state = entries::join([&genesis()[..]].into_iter().chain(updates)).unwrap();
     assert_eq!(SheetDocument::load(7, &state).unwrap().document().revision(), document.document().revision());
-    let [read, merged] =
-        [&Workbook::from_state(&state).unwrap(), document.workbook()].map(|it| to_json(it, &Values::default()));
+    let [read, merged] = [&Workbook::from_state(&state).unwrap(), document.workbook()]
+        .map(|it| to_json(it, &Values::default()));
     assert_eq!(read, merged);
     (document, losses)
 }
@@ -97,7 +97,10 @@ fn document_round_trips_through_xlsx() {
         assert_eq!(input_text(&back, sheet, name), *text, "{name}");
     }
     assert_eq!(input_text(&back, sheet, "A4"), format!("='{}'!B2&\"!\"", &long_name[..31]));
-    assert_eq!((input_text(&back, sheet, "C2"), input_text(&back, second, "B2")), (String::new(), "007".to_owned()));
+    assert_eq!(
+        (input_text(&back, sheet, "C2"), input_text(&back, second, "B2")),
+        (String::new(), "007".to_owned())
+    );
     assert_eq!(sheet.style(sheet.key_at(0, 0).unwrap()), Some(&style));
     assert_eq!(sheet.merges().collect::<Vec<_>>(), [CellRange::between(at("E1"), at("F2"))]);
     assert_eq!((sheet.rows().frozen(), sheet.cols().frozen()), (1, 0));
@@ -145,7 +148,8 @@ fn all_chart_types_round_trip_through_xlsx() {
             ..ChartChange::default()
         };
         let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
-        ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
+        ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change))))
+            .unwrap();
         let charts =
             |of: &SheetDocument| Vec::from_iter(of.workbook().sheets()[0].charts().map(|it| it.1.clone()));
         assert_eq!(charts(&xlsx_round_trip(&ours)), charts(&ours));
@@ -160,7 +164,8 @@ fn conditional_formats_and_lists_round_trip_through_xlsx() {
     for test in Test::ALL {
         for (cells, value) in [(range("B2", "C9"), "-1.5"), (range("A1", "A1048576"), "5\" & <more>")] {
             let value = if test == Test::Formula { "=$A2>LEN(\"5 & <more>\")" } else { value };
-            if let Some(rule) = Rule::from_input(test, &[value, "7"], style.clone(), &InputContext::default()) {
+            if let Some(rule) = Rule::from_input(test, &[value, "7"], style.clone(), &InputContext::default())
+            {
                 ours.add_rule(FIRST_SHEET, cells, &rule).unwrap();
             }
         }

@@ -11,7 +11,7 @@ use rustidocs_sheet::exchange::csv::unescape_formula;
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::exchange::pasted::split_field;
 use rustidocs_sheet::format::format_value;
-use rustidocs_sheet::{InputContext, Locale, Position, Style, CellInput};
+use rustidocs_sheet::{CellInput, InputContext, Locale, Position, Style};
 use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 

@@ -151,7 +151,10 @@ fn formulas_match_excel_cached_values() {
 fn resolves_unusual_sheet_names_and_multi_sheet_references() {
     let first = "B1 =' Cash'!A1 → 5 | B2 =SUM(Jan:Mar!A1) → 7 | B3 =SUM(' Cash:Jan'!A1) → 6 | C1 Feb!A1 | B4 =INDIRECT(C1) → 2";
     open_and_verify(&[("S", "B1 =T!A1:C1 → 2 | C2 =T!A1:C3*2 → 6"), ("T", "B1 2 | C2 3")], "");
-    open_and_verify(&[("S", first), (" Cash", "A1 5"), ("Jan", "A1 1"), ("Feb", "A1 2"), ("Mar", "A1 4")], "");
+    open_and_verify(
+        &[("S", first), (" Cash", "A1 5"), ("Jan", "A1 1"), ("Feb", "A1 2"), ("Mar", "A1 4")],
+        "",
+    );
 }
 
 #[test]
@@ -255,14 +258,22 @@ fn table_grows_with_new_rows_and_round_trips() {
     assert_eq!(input_and_value(&document, "E1"), ("=SUM(Table1[Double])".to_owned(), CalcValue::Number(6.0)));
     let sheet = document.workbook().sheets()[0].id().clone();
     document.type_into(&sheet, at("B4"), "4").unwrap();
-    assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(14.0), "the new row has the formula of its column");
+    assert_eq!(
+        input_and_value(&document, "E1").1,
+        CalcValue::Number(14.0),
+        "the new row has the formula of its column"
+    );
     document.type_into(&sheet, at("C5"), "=SUM(C2:C4)").unwrap();
     assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(14.0), "a total is no row of the table");
     document.type_into(&sheet, at("C1"), "Twice").unwrap();
     assert_eq!(input_and_value(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), CalcValue::Number(14.0)));
     document.insert_dimension(&sheet, rustidocs_sheet::Axis::Row, 2, 1).unwrap();
     document.type_into(&sheet, at("B3"), "10").unwrap();
-    assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(34.0), "an inserted row has the formula too");
+    assert_eq!(
+        input_and_value(&document, "E1").1,
+        CalcValue::Number(34.0),
+        "an inserted row has the formula too"
+    );
 }
 
 #[test]

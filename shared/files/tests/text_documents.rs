@@ -7,9 +7,9 @@ use base64::engine::general_purpose::STANDARD;
 use rustidocs_files::Format;
 use rustidocs_files::losses::Lost;
 use rustidocs_files::process::{read_clipboard, read_documents};
-use rustidocs_files::prose::{EmbedContent, TextExport, pad_for_paste, is_text, zip};
+use rustidocs_files::prose::{EmbedContent, TextExport, is_text, pad_for_paste, zip};
 use rustidocs_files::{FileError, Losses};
-use rustidocs_markdown::{Embed, DocumentImage};
+use rustidocs_markdown::{DocumentImage, Embed};
 use rustidocs_runtime::fs;
 use rustidocs_runtime::testing::{TestDir, office};
 use serde_json::{Value, json};
@@ -101,8 +101,9 @@ fn interoperates_with_libreoffice_writer() {
     let theirs = folder.path().join("theirs");
     fs::create_dir(&theirs).unwrap();
     office::convert("docx:MS Word 2007 XML", &[&ours, &page], &theirs);
-    let back =
-        |name: &str| read_documents(&fs::read(theirs.join(name)).unwrap(), name).unwrap().notes.remove(0).text;
+    let back = |name: &str| {
+        read_documents(&fs::read(theirs.join(name)).unwrap(), name).unwrap().notes.remove(0).text
+    };
     assert_eq!(back("ours.docx"), source);
     let page = back("page.docx");
     for part in ["# Minutes\n", "- one\n  - deep\n", "3. three\n", "| tea  | 3     |", "](pictures/"] {
@@ -191,7 +192,8 @@ fn archive_imports_notes_with_folders_and_images() {
         ("log.txt", b"Gr\xf6\xdfe und Ma\xdfe"),
     ];
     let read =
-        read_documents(&zip(files.map(|(path, bytes)| (path.to_owned(), bytes))).unwrap(), "Notes.zip").unwrap();
+        read_documents(&zip(files.map(|(path, bytes)| (path.to_owned(), bytes))).unwrap(), "Notes.zip")
+            .unwrap();
     let may = format!(
         "![dot]({address}) ![]({address}) ![gone](b.png) ![far](https://a.example/c.png) [[Other]]\n"
     );

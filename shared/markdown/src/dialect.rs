@@ -31,7 +31,10 @@ pub fn parse(source: &str) -> Vec<SpannedEvent<'_>> {
 }
 
 /// Applies the dialect to pulldown-cmark's events.
-pub(crate) fn adapt<'a>(source: &'a str, mut events: impl Iterator<Item = SpannedEvent<'a>>) -> Vec<SpannedEvent<'a>> {
+pub(crate) fn adapt<'a>(
+    source: &'a str,
+    mut events: impl Iterator<Item = SpannedEvent<'a>>,
+) -> Vec<SpannedEvent<'a>> {
     // The parser splits text at punctuation, so rejoin it before searching for links.
     let (mut out, mut plain, mut verbatim_depth) = (Vec::new(), 0..0, 0);
     while let Some((event, range)) = events.next() {

@@ -10,7 +10,8 @@ use crate::{inline, tables};
 pub(crate) fn toggle_line_prefix(edit: &mut MarkdownEdit, mark: impl Fn(usize) -> String) {
     let lines = edit.selected_lines().into_iter().filter(|line| !tables::is_row(&edit.text[line.clone()]));
     let old: Vec<_> = lines.map(|line| line_marker(&edit.text, line)).collect();
-    let has_all = old.iter().all(|old| canonical_marker(&edit.text[old.clone()]) == canonical_marker(&mark(0)));
+    let has_all =
+        old.iter().all(|old| canonical_marker(&edit.text[old.clone()]) == canonical_marker(&mark(0)));
     for (index, old) in old.into_iter().enumerate().rev() {
         edit.replace(old, &if has_all { String::new() } else { mark(index) });
     }
@@ -40,7 +41,9 @@ fn canonical_marker(mark: &str) -> &str {
 }
 
 fn heading_level(line: &str) -> usize {
-    Some(leading_run_len(line, "#")).filter(|level| *level <= 6 && line[*level..].starts_with(' ')).unwrap_or(0)
+    Some(leading_run_len(line, "#"))
+        .filter(|level| *level <= 6 && line[*level..].starts_with(' '))
+        .unwrap_or(0)
 }
 
 pub(crate) fn heading(edit: &mut MarkdownEdit, level: usize) {

@@ -88,12 +88,21 @@ mod tests {
     #[test]
     fn image_is_named_by_content_and_rejected_by_type_or_size() {
         let picture = DocumentImage::from_bytes(&gif(30, 20, 40)).unwrap();
-        assert_eq!((picture.size, DocumentImage::media_type_of(&picture.name)), ([30, 20], Some("image/gif")));
+        assert_eq!(
+            (picture.size, DocumentImage::media_type_of(&picture.name)),
+            ([30, 20], Some("image/gif"))
+        );
         assert_ne!(DocumentImage::from_bytes(&gif(30, 20, 41)).unwrap().name, picture.name);
-        assert_eq!(DocumentImage::from_bytes(&gif(30, 20, PICTURE_BYTES_MAX + 1)), Err(InvalidImage::TooLarge));
+        assert_eq!(
+            DocumentImage::from_bytes(&gif(30, 20, PICTURE_BYTES_MAX + 1)),
+            Err(InvalidImage::TooLarge)
+        );
         assert_eq!(DocumentImage::from_bytes(&gif(8000, 8000, 40)), Err(InvalidImage::TooLarge));
         assert_eq!(DocumentImage::from_bytes(&gif(0, 20, 40)), Err(InvalidImage::Unknown));
-        assert_eq!(DocumentImage::from_bytes(b"<svg xmlns='http://www.w3.org/2000/svg'/>"), Err(InvalidImage::Unknown));
+        assert_eq!(
+            DocumentImage::from_bytes(b"<svg xmlns='http://www.w3.org/2000/svg'/>"),
+            Err(InvalidImage::Unknown)
+        );
         assert_eq!(DocumentImage::media_type_of("state-1.png"), None);
     }
 }

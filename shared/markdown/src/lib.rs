@@ -26,11 +26,11 @@ mod dialect;
 mod edit;
 mod embeds;
 mod formats;
+mod images;
 mod inline;
 mod lines;
 mod lists;
 mod outline;
-mod images;
 mod repair;
 mod spans;
 mod tables;
@@ -38,10 +38,10 @@ mod tables;
 pub use dialect::{OPTIONS, parse};
 pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
 pub use embeds::Embed;
+pub use images::{DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX};
 pub use outline::{Heading, outline};
-pub use images::{InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX, DocumentImage};
 pub use repair::{Cause, TableRepairState, repair};
-pub use spans::{Grid, SpanKind, Span, find_parse_start, spans};
+pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};
 pub use tables::{Align, caret_in_cell, fit_to_table, follow_cell};
 
 /// Title extensions that indicate plain text or source code. The web app lists them in `text/languages.ts`.
@@ -74,7 +74,9 @@ pub fn edit(text: &str, selection: Selection, command: MarkdownCommand) -> Optio
         MarkdownCommand::NextHeading => formats::next_heading(&mut edit),
         MarkdownCommand::Heading(level) => formats::heading(&mut edit, level.into()),
         MarkdownCommand::List => formats::toggle_line_prefix(&mut edit, |_| "- ".into()),
-        MarkdownCommand::NumberedList => formats::toggle_line_prefix(&mut edit, |line| format!("{}. ", line + 1)),
+        MarkdownCommand::NumberedList => {
+            formats::toggle_line_prefix(&mut edit, |line| format!("{}. ", line + 1))
+        }
         MarkdownCommand::TaskList => formats::toggle_line_prefix(&mut edit, |_| "- [ ] ".into()),
         MarkdownCommand::Quote => formats::toggle_line_prefix(&mut edit, |_| "> ".into()),
         MarkdownCommand::Table => tables::insert(&mut edit)?,
@@ -97,8 +99,12 @@ pub fn edit(text: &str, selection: Selection, command: MarkdownCommand) -> Optio
             (tables::select_cell_below(&mut edit).or_else(|| lists::continue_block(&mut edit)))
                 .or_else(|| has_moved.then(|| edit.insert(edit.selection.head, "\n")))?;
         }
-        MarkdownCommand::Tab => tables::select_adjacent_cell(&mut edit, true).or_else(|| lists::indent(&mut edit, true))?,
-        MarkdownCommand::BackTab => tables::select_adjacent_cell(&mut edit, false).or_else(|| lists::indent(&mut edit, false))?,
+        MarkdownCommand::Tab => {
+            tables::select_adjacent_cell(&mut edit, true).or_else(|| lists::indent(&mut edit, true))?
+        }
+        MarkdownCommand::BackTab => {
+            tables::select_adjacent_cell(&mut edit, false).or_else(|| lists::indent(&mut edit, false))?
+        }
     }
     Some(edit)
 }

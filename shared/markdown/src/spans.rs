@@ -102,7 +102,8 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     // A link's definition may be outside the parsed range.
     let far_link = |link: BrokenLink| (link.link_type == LinkType::Reference).then(|| ("".into(), "".into()));
     let parser = Parser::new_with_broken_link_callback(&text[start..end], OPTIONS, Some(far_link));
-    let mut walk = SpanBuilder { text: &text[..end], carets, spans: Vec::new(), open: Vec::new(), read: start };
+    let mut walk =
+        SpanBuilder { text: &text[..end], carets, spans: Vec::new(), open: Vec::new(), read: start };
     for (event, range) in adapt(&text[start..end], parser.into_offset_iter()) {
         walk.handle_event(event, start + range.start..start + range.end);
     }
@@ -168,7 +169,9 @@ impl<'a> SpanBuilder<'a> {
                     self.element(tag, whole);
                 }
             }
-            Event::Code(_) => self.add_delimited(whole.clone(), SpanKind::Code, leading_run_len(&self.text[whole], "`")),
+            Event::Code(_) => {
+                self.add_delimited(whole.clone(), SpanKind::Code, leading_run_len(&self.text[whole], "`"))
+            }
             Event::Rule => self.add_markup(whole.clone(), SpanKind::Rule, &whole),
             Event::InlineMath(_) | Event::DisplayMath(_) => self.add(whole, SpanKind::Math),
             Event::FootnoteReference(_) => self.footnote(range.start, "]"),
@@ -203,7 +206,8 @@ impl<'a> SpanBuilder<'a> {
             Tag::Link { dest_url, .. } => self.link(whole, dest_url.into_string()),
             Tag::Image { link_type: LinkType::Inline, dest_url, .. } => {
                 // Hiding markup would misalign a table's pipes.
-                if let Some(embed) = Embed::parse(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell)) {
+                if let Some(embed) = Embed::parse(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell))
+                {
                     self.figure(whole, SpanKind::Embed(embed));
                 }
             }
@@ -260,7 +264,11 @@ impl<'a> SpanBuilder<'a> {
         // The parser omits the backslash of an escape.
         let is_escaped = self.read < words.start && self.text[..words.start].ends_with('\\');
         if is_escaped {
-            self.add_markup(words.start - 1..words.start, SpanKind::Hidden, &(words.start - 1..words.start + 1));
+            self.add_markup(
+                words.start - 1..words.start,
+                SpanKind::Hidden,
+                &(words.start - 1..words.start + 1),
+            );
         }
         // A footnote's definition may be outside the parsed part.
         for (at, _) in self.text[words.clone()].match_indices("[^").filter(|(at, _)| *at > 0 || !is_escaped) {

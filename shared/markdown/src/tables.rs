@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use crate::edit::MarkdownEdit;
 use crate::lines::{self, leading_run_len};
-use crate::spans::{SpanKind, Span, spans};
+use crate::spans::{Span, SpanKind, spans};
 
 const EMPTY_TABLE: &str = "|  |  |  |\n| --- | --- | --- |\n|  |  |  |";
 
@@ -60,7 +60,8 @@ pub(crate) fn cells(text: &str, row: Range<usize>) -> Vec<Range<usize>> {
 /// A cell's trimmed content range. For an empty cell, the position after the first space.
 pub(crate) fn content(text: &str, cell: &Range<usize>) -> Range<usize> {
     let words = text[cell.clone()].trim_matches(' ');
-    let start = cell.start + if words.is_empty() { cell.len().min(1) } else { leading_run_len(&text[cell.clone()], " ") };
+    let start = cell.start
+        + if words.is_empty() { cell.len().min(1) } else { leading_run_len(&text[cell.clone()], " ") };
     start..start + words.len()
 }
 

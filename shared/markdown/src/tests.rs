@@ -16,8 +16,8 @@ mod specification_test;
 /// Lists the commands with their web app names. Fails to compile if one is missing.
 macro_rules! commands {
     ($($name:literal $variant:ident $(($($argument:tt)*))?,)*) => {
-        const COMMANDS: [(&str, MarkdownCommand); [$($name),*].len()] = [$(($name, Command::$variant $(($($argument)*))?)),*];
-        const _: () = match MarkdownCommand::Bold { $(Command::$variant $(($($argument)*))? |)* MarkdownCommand::Heading(_) => () };
+        const COMMANDS: [(&str, MarkdownCommand); [$($name),*].len()] = [$(($name, MarkdownCommand::$variant $(($($argument)*))?)),*];
+        const _: () = match MarkdownCommand::Bold { $(MarkdownCommand::$variant $(($($argument)*))? |)* MarkdownCommand::Heading(_) => () };
     };
 }
 
@@ -92,9 +92,9 @@ fn read(written: &str) -> (String, Selection) {
 fn render_preview(text: &str, selection: Selection) -> String {
     let spans = spans(text, 0..text.len(), Some([selection.anchor, selection.head]));
     let is_in_grid = |span: &Span| {
-        spans
-            .iter()
-            .any(|it| matches!(it.kind, SpanKind::Grid(_)) && it != span && it.range.contains(&span.range.start))
+        spans.iter().any(|it| {
+            matches!(it.kind, SpanKind::Grid(_)) && it != span && it.range.contains(&span.range.start)
+        })
     };
     let mut signs = Vec::new();
     for Span { range, kind } in spans.iter().filter(|span| !is_in_grid(span)).cloned() {

@@ -10,7 +10,7 @@ use futures_util::StreamExt;
 use futures_util::stream::{self, FuturesUnordered};
 use rustidocs_runtime::client::document::DocumentClient;
 use rustidocs_runtime::client::{Client, ClientConfig, Command, SubscriptionEvent};
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 
 /// Number of concurrent in-flight calls.
 const AT_ONCE: usize = 512;

@@ -46,7 +46,11 @@ struct MigrationResult {
 
 fn main() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let ways = [MigrationMethod::Stream, MigrationMethod::RedisCli(ServerBinary::Ours), MigrationMethod::RedisCli(ServerBinary::Redis)];
+    let ways = [
+        MigrationMethod::Stream,
+        MigrationMethod::RedisCli(ServerBinary::Ours),
+        MigrationMethod::RedisCli(ServerBinary::Redis),
+    ];
     let mut seen: [Vec<MigrationResult>; 3] = Default::default();
     for round in 0..ROUNDS {
         for (way, seen) in ways.into_iter().zip(&mut seen) {
@@ -142,8 +146,11 @@ async fn measure(way: MigrationMethod) -> MigrationResult {
     let took_s = moved.await.expect("moved");
     time::sleep(Duration::from_millis(200)).await;
     stop.store(true, Ordering::Relaxed);
-    let mut seen =
-        MigrationResult { took_s, slowest_ms: slowest_us.load(Ordering::Relaxed) as f64 / 1_000.0, ..MigrationResult::default() };
+    let mut seen = MigrationResult {
+        took_s,
+        slowest_ms: slowest_us.load(Ordering::Relaxed) as f64 / 1_000.0,
+        ..MigrationResult::default()
+    };
     for (number, counter) in counters.into_iter().enumerate() {
         let (counted, errors) = counter.await.expect("counted");
         seen.errors += errors;
@@ -161,7 +168,12 @@ fn names(client: usize) -> Vec<String> {
 }
 
 /// Increments keys until stopped. Returns each key's final count and the number of errors.
-async fn increment_keys(client: Client, number: usize, stop: &AtomicBool, slowest_us: &AtomicU64) -> (Vec<u64>, u64) {
+async fn increment_keys(
+    client: Client,
+    number: usize,
+    stop: &AtomicBool,
+    slowest_us: &AtomicU64,
+) -> (Vec<u64>, u64) {
     let names = names(number);
     let (mut counted, mut errors) = (vec![0; COUNTERS], 0);
     let mut ticks = time::interval(EVERY);

@@ -11,7 +11,7 @@ use std::thread;
 
 use rustidocs_runtime::fs::read_to_string;
 use rustidocs_runtime::testing::Cluster;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::wire::BlockingConnection;
 use shared::resp::write;
 
@@ -28,8 +28,8 @@ const OPTIONS: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "15
 const TICKS_PER_SECOND: f64 = 100.0;
 
 fn main() {
-    let clusters =
-        [ServerBinary::Ours, ServerBinary::Redis].map(|program| Cluster::with_options(program, 3, 1, &OPTIONS));
+    let clusters = [ServerBinary::Ours, ServerBinary::Redis]
+        .map(|program| Cluster::with_options(program, 3, 1, &OPTIONS));
     let mut figures = Vec::new();
     for (pipeline, messages) in LOADS {
         let mut rounds = [Vec::new(), Vec::new()];

@@ -1,8 +1,8 @@
 //! User actions on a sheet, in the desktop or web app.
 
 use super::{
-    Axis, CellRange, ChartAction, DimensionKey, SheetEdit, EditError, Filter, Position, Sheet, SheetChange,
-    SheetDocument, Style, StyleChange,
+    Axis, CellRange, ChartAction, DimensionKey, EditError, Filter, Position, Sheet, SheetChange,
+    SheetDocument, SheetEdit, Style, StyleChange,
 };
 use crate::data::search::Replacement;
 use crate::grid::selection::Selection;
@@ -173,7 +173,9 @@ impl SheetDocument {
             SheetAction::Clear(range) => self.clear(sheet, self.expand_to_merged_cells(sheet, *range)),
             SheetAction::Fill(range, axis) => self.fill(sheet, *range, *axis),
             SheetAction::Toggle(selection, font) => self.toggle(sheet, selection, *font),
-            SheetAction::Format(range, change) => self.format(sheet, self.expand_to_merged_cells(sheet, *range), change),
+            SheetAction::Format(range, change) => {
+                self.format(sheet, self.expand_to_merged_cells(sheet, *range), change)
+            }
             SheetAction::Merge(range) => self.merge(sheet, self.expand_to_merged_cells(sheet, *range)),
             SheetAction::Unmerge(range) => self.unmerge(sheet, *range),
             SheetAction::AddRule(range, rule) => self.add_rule(sheet, *range, rule),
@@ -187,7 +189,9 @@ impl SheetDocument {
             SheetAction::Resize(lines, pixels) => {
                 self.resize_dimension(sheet, lines.axis, lines.at, lines.count, Some(pixels.round()))
             }
-            SheetAction::Move(lines, to) => self.move_dimension(sheet, lines.axis, lines.at, lines.count, *to),
+            SheetAction::Move(lines, to) => {
+                self.move_dimension(sheet, lines.axis, lines.at, lines.count, *to)
+            }
             SheetAction::Freeze(axis, count) => self.freeze_dimension(sheet, *axis, *count),
             SheetAction::Sort(range, order) => self.sort_rows(sheet, *range, order),
             SheetAction::Autofill(from, into, copies) => self.autofill(sheet, *from, *into, *copies),
@@ -202,7 +206,9 @@ impl SheetDocument {
             SheetAction::DefineName(name, formula) => self.define_name(sheet, name, formula),
             SheetAction::Note(at, author, text) => self.write_note(sheet, *at, author, text),
             SheetAction::DeleteNotes(range) => self.delete_notes(sheet, *range),
-            SheetAction::Validate { range, source, strict } => self.set_validation(sheet, *range, source, *strict),
+            SheetAction::Validate { range, source, strict } => {
+                self.set_validation(sheet, *range, source, *strict)
+            }
             SheetAction::Chart(action) => self.apply_chart_action(sheet, action),
         }
     }
@@ -215,7 +221,9 @@ impl SheetDocument {
     pub fn apply_actions(&mut self, sheet: &str, actions: &[SheetAction]) -> Result<SheetEdit, EditError> {
         let mut all = self.begin();
         self.undo_stacks.lock().is_joining = true;
-        let done = actions.iter().try_for_each(|action| self.apply_action(sheet, action).map(|edit| all.extend(edit)));
+        let done = actions
+            .iter()
+            .try_for_each(|action| self.apply_action(sheet, action).map(|edit| all.extend(edit)));
         self.undo_stacks.lock().is_joining = false;
         done.map(|()| all)
     }
@@ -247,12 +255,19 @@ impl SheetDocument {
         self.paste(sheet, into, &copied)
     }
 
-    fn toggle(&mut self, sheet: &str, selection: &Selection, font: FontStyle) -> Result<SheetEdit, EditError> {
+    fn toggle(
+        &mut self,
+        sheet: &str,
+        selection: &Selection,
+        font: FontStyle,
+    ) -> Result<SheetEdit, EditError> {
         let here = self.workbook().sheet(sheet).ok_or(EditError::NoSheet)?;
         let active = here.key_at(selection.active.row, selection.active.col);
         let mut style = active.and_then(|key| here.style(key)).cloned().unwrap_or_default();
         let on = !*font.flag_mut(&mut style);
-        self.restyle(sheet, self.expand_to_merged_cells(sheet, selection.range()), |style| *font.flag_mut(style) = on)
+        self.restyle(sheet, self.expand_to_merged_cells(sheet, selection.range()), |style| {
+            *font.flag_mut(style) = on
+        })
     }
 }
 

@@ -95,8 +95,10 @@ fn read(document: &Document) -> String {
             let sheet = SheetDocument::load(NEWCOMER, &snapshot).expect("the sheet should be readable");
             let workbook = sheet.workbook();
             let cells_of = |sheet: &Sheet| {
-                let mut cells: Vec<_> =
-                    sheet.cells().map(|(key, _)| (sheet.position(key), workbook.input_text(sheet, key))).collect();
+                let mut cells: Vec<_> = sheet
+                    .cells()
+                    .map(|(key, _)| (sheet.position(key), workbook.input_text(sheet, key)))
+                    .collect();
                 cells.sort();
                 (sheet.name().to_owned(), sheet.rows().len(), sheet.cols().len(), cells)
             };

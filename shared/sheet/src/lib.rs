@@ -77,10 +77,10 @@ pub use chart::{Chart, ChartAction, ChartChange, ChartKind, DataLayout, Stacking
 pub use data::filter::{Condition, Filter, PersonalFilter, PersonalFilters};
 pub use data::table::SheetTable;
 pub use document::SheetDocument;
-pub use document::changes::{WorkbookChange, SheetEdit};
+pub use document::changes::{SheetEdit, WorkbookChange};
 pub use document::undo_stacks::AuthorId;
-pub use edit::{Clipboard, EditError, SkippedItems, Sides, StyleChange, cell_origin};
-pub use entry::{InputContext, CellInput};
+pub use edit::{BorderSides, Clipboard, EditError, SkippedItems, StyleChange, cell_origin};
+pub use entry::{CellInput, InputContext};
 pub use formula::known_moves::KnownMoves;
 pub use grid::cell::Cell;
 pub use grid::cell_map::CellKey;

@@ -70,7 +70,8 @@ impl Locale {
 
     /// Looks up a locale such as `de_DE` or `de-DE`. Returns `None` for an unknown language.
     pub fn try_from_name(name: &str) -> Option<Locale> {
-        find_country(&name.replace('-', "_")).map(|country| Locale::from_categories(country, country, country))
+        find_country(&name.replace('-', "_"))
+            .map(|country| Locale::from_categories(country, country, country))
     }
 
     /// Returns the name, such as `de_DE`. For a mixed locale, this is the collation locale.

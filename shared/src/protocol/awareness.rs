@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::lib0::{Lib0Error, NUMBER_MAX, Lib0Reader, write_byte_string, write_number};
+use super::lib0::{Lib0Error, Lib0Reader, NUMBER_MAX, write_byte_string, write_number};
 use super::state_vector::ClientId;
 use crate::limits::{AWARENESS_BYTES_MAX, AWARENESS_CLIENTS_MAX, AWARENESS_STATE_BYTES_MAX};
 

@@ -87,8 +87,10 @@ fn inactive_client_expires_after_30s_and_is_purged_later() {
 #[test]
 fn oversized_state_is_skipped_and_the_rest_applied() {
     let long = "x".repeat(AWARENESS_STATE_BYTES_MAX + 1);
-    let reports =
-        [AwarenessEntry { client: ANA, clock: 1, state: &long }, AwarenessEntry { client: BEN, clock: 1, state: "1" }];
+    let reports = [
+        AwarenessEntry { client: ANA, clock: 1, state: &long },
+        AwarenessEntry { client: BEN, clock: 1, state: "1" },
+    ];
     let mut awareness = Awareness::new();
     assert_eq!(awareness.apply(&encode(&reports), None, 0).unwrap().added, [BEN]);
     assert_eq!(awareness.states().collect::<Vec<_>>(), [(BEN, "1")]);

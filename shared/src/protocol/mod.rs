@@ -12,9 +12,9 @@
 //! - [`lib0`]: bounds-checked lib0 encoding of numbers, byte strings and text.
 
 pub mod awareness;
+pub mod heartbeat;
 pub mod lib0;
 pub mod message;
-pub mod heartbeat;
 pub mod state_vector;
 
 pub use awareness::Awareness;

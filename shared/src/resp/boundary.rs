@@ -205,6 +205,9 @@ mod tests {
         assert_eq!(end(b"$x\r\n"), Err(ProtocolError::ReplyLine));
         assert_eq!(end(b"?\r\n"), Err(ProtocolError::ReplyType(b'?')));
         assert_eq!(end(&[b'+'; INLINE_BYTES_MAX + 1]), Err(ProtocolError::ReplyLine));
-        assert_eq!(BoundaryScanner::new().find(b"%1\r\n", Protocol::Resp2), Err(ProtocolError::ReplyType(b'%')));
+        assert_eq!(
+            BoundaryScanner::new().find(b"%1\r\n", Protocol::Resp2),
+            Err(ProtocolError::ReplyType(b'%'))
+        );
     }
 }

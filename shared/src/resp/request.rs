@@ -118,7 +118,11 @@ const BULK_BYTES_MIN: usize = 6;
 /// Longest valid length line: a sign, 19 digits, CR.
 const LENGTH_LINE_BYTES_MAX: usize = 21;
 
-fn array(bounds: &RequestLimits, buf: &[u8], args: &mut Vec<Range<usize>>) -> Result<DecodedRequest, ProtocolError> {
+fn array(
+    bounds: &RequestLimits,
+    buf: &[u8],
+    args: &mut Vec<Range<usize>>,
+) -> Result<DecodedRequest, ProtocolError> {
     let (count, mut at) = match length(buf, 1, ProtocolError::ArgumentCount)? {
         Length::Incomplete => return Ok(DecodedRequest::Incomplete { needed: buf.len() + 1 }),
         // redis-server treats *-1 like *0, as no request at all.
@@ -138,7 +142,9 @@ fn array(bounds: &RequestLimits, buf: &[u8], args: &mut Vec<Range<usize>>) -> Re
             Some(&other) => return Err(ProtocolError::ExpectedBulk(other)),
         }
         let (bytes, start) = match length(buf, at + 1, ProtocolError::BulkLength)? {
-            Length::Incomplete => return Ok(DecodedRequest::Incomplete { needed: retry_threshold(buf, at + rest_min) }),
+            Length::Incomplete => {
+                return Ok(DecodedRequest::Incomplete { needed: retry_threshold(buf, at + rest_min) });
+            }
             Length::Negative { .. } => return Err(ProtocolError::BulkLength),
             Length::Is { value, next } => (value, next),
         };
@@ -274,7 +280,8 @@ mod tests {
 
     #[test]
     fn limits_are_stricter_before_auth() {
-        let decode = |bytes: &[u8]| decode_with_limits(&RequestLimits::UNAUTHENTICATED, bytes, &mut Vec::new());
+        let decode =
+            |bytes: &[u8]| decode_with_limits(&RequestLimits::UNAUTHENTICATED, bytes, &mut Vec::new());
         assert_eq!(decode(b"*11\r\n"), Err(ProtocolError::ArgumentCountUnauthenticated));
         assert_eq!(decode(b"*1\r\n$16385\r\n"), Err(ProtocolError::BulkLengthUnauthenticated));
         assert!(decode(b"*10\r\n$16384\r\n").is_ok());

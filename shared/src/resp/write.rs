@@ -232,7 +232,10 @@ mod tests {
             (encode_both_versions(|out, p| push(out, p, 3)), ["*3\r\n", ">3\r\n"]),
             (encode_both_versions(|out, p| double(out, p, 1.5)), ["$3\r\n1.5\r\n", ",1.5\r\n"]),
             (encode_both_versions(|out, p| boolean(out, p, true)), [":1\r\n", "#t\r\n"]),
-            (encode_both_versions(|out, p| verbatim(out, p, *b"txt", b"hi")), ["$2\r\nhi\r\n", "=6\r\ntxt:hi\r\n"]),
+            (
+                encode_both_versions(|out, p| verbatim(out, p, *b"txt", b"hi")),
+                ["$2\r\nhi\r\n", "=6\r\ntxt:hi\r\n"],
+            ),
         ];
         for (is, expected) in cases {
             assert_eq!(is, expected);

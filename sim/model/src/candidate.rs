@@ -42,7 +42,8 @@ pub(crate) fn can_win(config: &Config, state: &ModelState, copy: CopyId) -> bool
     }
     let epoch = epoch_index(node.current_epoch);
     let votes = voter_ids().filter(|&voter| state.voter(voter).votes[epoch] & copy.bit() != 0).count();
-    let second = config.has_fault(ProtocolFault::ShardVotesTwice) && state.epochs[epoch].second_votes & copy.bit() != 0;
+    let second = config.has_fault(ProtocolFault::ShardVotesTwice)
+        && state.epochs[epoch].second_votes & copy.bit() != 0;
     votes + usize::from(second) >= VOTERS
 }
 

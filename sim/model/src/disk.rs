@@ -51,7 +51,9 @@ fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: Proto
     let may_go_on = state.copy(copy).generation == 0 || config.has_fault(goes_on);
     match config.restart {
         RestartPolicy::ElectedAgain if config.has_fault(goes_on) => resume_as_primary(state, copy, epoch),
-        RestartPolicy::NewHistory if may_go_on && epoch == config.voted_epoch(epoch) && epoch < config.epochs => {
+        RestartPolicy::NewHistory
+            if may_go_on && epoch == config.voted_epoch(epoch) && epoch < config.epochs =>
+        {
             resume_as_primary(state, copy, epoch + 1);
         }
         RestartPolicy::ElectedAgain | RestartPolicy::NewHistory => {}

@@ -42,7 +42,8 @@ pub fn all() -> Vec<Property<Config>> {
         Property::sometimes(REENTRY, |config, state: &ModelState| {
             let sent = state.sent(1);
             let [_, shrunk, grown, ..] = sent.sets;
-            let back = |id: CopyId| !shrunk.contains_copy(id) && grown.contains_copy(id) && has_saved(state, id);
+            let back =
+                |id: CopyId| !shrunk.contains_copy(id) && grown.contains_copy(id) && has_saved(state, id);
             state.recorded_version(1) == 2 && !state.saved.is_empty() && config.copy_ids().any(back)
         }),
         Property::sometimes(REJOIN, |_, state: &ModelState| {

@@ -62,12 +62,14 @@ fn in_sync_logs_agree(config: &Config, state: &ModelState) -> bool {
     let sent = state.sent(epoch);
     let committed = primary::committed(config, state, epoch);
     let own_set = !sent.sets[state.recorded_version(epoch)].is_empty();
-    config.copy_ids().filter(|&id| id != leader && committed.contains(id, state.copy(id).generation)).all(|id| {
-        let log = state.copy(id).log;
-        let follows = sent.acked_with(id, state.copy(id).generation) > 0;
-        let complete = log.starts_with(&state.saved);
-        (complete || !(follows || own_set)) && (sent.stream.starts_with(&log) || !follows)
-    })
+    config.copy_ids().filter(|&id| id != leader && committed.contains(id, state.copy(id).generation)).all(
+        |id| {
+            let log = state.copy(id).log;
+            let follows = sent.acked_with(id, state.copy(id).generation) > 0;
+            let complete = log.starts_with(&state.saved);
+            (complete || !(follows || own_set)) && (sent.stream.starts_with(&log) || !follows)
+        },
+    )
 }
 
 /// No copy in the newest epoch's in-sync set removes a saved entry from its log.

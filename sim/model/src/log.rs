@@ -29,7 +29,8 @@ pub struct Log {
 impl Hash for Log {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         let start = u64::from(self.len);
-        let join = |sum: u64, entry: &LogEntry| sum << 16 | u64::from(entry.epoch) << 8 | u64::from(entry.write);
+        let join =
+            |sum: u64, entry: &LogEntry| sum << 16 | u64::from(entry.epoch) << 8 | u64::from(entry.write);
         hasher.write_u64(self.entries.iter().fold(start, join));
     }
 }

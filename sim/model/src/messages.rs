@@ -50,7 +50,8 @@ impl Hash for EpochMessages {
         let silent = *self == EpochMessages::default();
         silent.hash(hasher);
         if !silent {
-            let EpochMessages { requests, second_votes, elected, primary, stream, inherited, acks, sets } = self;
+            let EpochMessages { requests, second_votes, elected, primary, stream, inherited, acks, sets } =
+                self;
             (requests, second_votes, elected, primary, stream, inherited, acks, sets).hash(hasher);
         }
     }

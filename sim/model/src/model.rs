@@ -57,8 +57,9 @@ impl Config {
         if primary::can_reply(self, state, copy) {
             actions.push(ModelAction::AnswerSaved(copy));
         }
-        actions
-            .extend(primary::proposals(self, state, copy).into_iter().map(|set| ModelAction::Propose(copy, set)));
+        actions.extend(
+            primary::proposals(self, state, copy).into_iter().map(|set| ModelAction::Propose(copy, set)),
+        );
         if read::can_request(self, state, copy) {
             actions.push(ModelAction::AskRead(copy));
         }

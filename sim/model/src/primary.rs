@@ -3,7 +3,7 @@
 use crate::config::{Config, ProtocolFault};
 use crate::ids::CopyId;
 use crate::isr::Isr;
-use crate::log::{LogEntry, Epoch};
+use crate::log::{Epoch, LogEntry};
 use crate::messages::SETS_MAX;
 use crate::state::{ModelState, epoch_index};
 use crate::voter;
@@ -126,7 +126,8 @@ pub(crate) fn safe_offset(config: &Config, state: &ModelState, primary: CopyId) 
         offsets.sort_unstable();
         return offsets[offsets.len() - config.copies / 2].min(usize::from(node.synced));
     }
-    let offsets = required_acks(config, state, primary, node.config_epoch).into_iter().map(|(_, offset)| offset);
+    let offsets =
+        required_acks(config, state, primary, node.config_epoch).into_iter().map(|(_, offset)| offset);
     offsets.fold(usize::from(node.synced), usize::min)
 }
 

@@ -2,8 +2,8 @@
 
 use crate::config::{Config, ProtocolFault};
 use crate::ids::CopyId;
-use crate::primary::{safe_offset, required_acks};
-use crate::state::{QuorumRead, ModelState};
+use crate::primary::{required_acks, safe_offset};
+use crate::state::{ModelState, QuorumRead};
 
 pub(crate) fn can_request(config: &Config, state: &ModelState, primary: CopyId) -> bool {
     config.read && state.read.is_none() && state.copy(primary).is_serving()
@@ -11,7 +11,8 @@ pub(crate) fn can_request(config: &Config, state: &ModelState, primary: CopyId) 
 
 pub(crate) fn request(state: &mut ModelState, primary: CopyId) {
     let epoch = state.copy(primary).config_epoch;
-    state.read = Some(QuorumRead { copy: primary, epoch, must_show: state.saved, confirmed: 0, answered: false });
+    state.read =
+        Some(QuorumRead { copy: primary, epoch, must_show: state.saved, confirmed: 0, answered: false });
 }
 
 /// Returns true if a copy can confirm that the node handling the read is still its primary.
@@ -62,7 +63,8 @@ pub(crate) fn reply(config: &Config, state: &mut ModelState) {
     let safe = safe_offset(config, state, copy);
     let node = state.copy_mut(copy);
     node.floor = node.floor.max(safe as u8);
-    let shown = if config.has_fault(ProtocolFault::ReadShowsUnsaved) { node.log } else { node.log.prefix(safe) };
+    let shown =
+        if config.has_fault(ProtocolFault::ReadShowsUnsaved) { node.log } else { node.log.prefix(safe) };
     state.broken.read_missed |= !shown.starts_with(&must_show);
     state.report_saved(shown);
 }

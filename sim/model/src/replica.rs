@@ -34,7 +34,12 @@ pub(crate) fn learn(state: &mut ModelState, copy: CopyId, epoch: Epoch) {
 }
 
 /// The offsets up to which a copy can currently receive an epoch's stream.
-pub(crate) fn receivable_offsets(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> Vec<usize> {
+pub(crate) fn receivable_offsets(
+    config: &Config,
+    state: &ModelState,
+    copy: CopyId,
+    epoch: Epoch,
+) -> Vec<usize> {
     if !is_reachable(state, copy, epoch)
         || !(accepts_primary(config, state, copy, epoch) || config.has_fault(ProtocolFault::AckToOldEpoch))
     {
@@ -61,7 +66,8 @@ pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epo
     let rest = &own.entries()[shared..];
     let wiped = config.has_fault(ProtocolFault::EmptyPrimaryWipesReplica)
         && sent.primary.is_some_and(|primary| state.copy(primary).generation > 0);
-    let may_cut = if config.is_relaxed(RelaxedRule::HistoryMayCut) { epoch } else { config.voted_epoch(epoch) };
+    let may_cut =
+        if config.is_relaxed(RelaxedRule::HistoryMayCut) { epoch } else { config.voted_epoch(epoch) };
     let log = if rest.iter().all(|entry| entry.epoch < may_cut) || wiped {
         streamed
     } else if shared == streamed.len() && rest.iter().all(|entry| entry.epoch == epoch) {

@@ -10,7 +10,12 @@ use crate::state::{ModelState, Voter, epoch_index};
 ///
 /// It records nothing for an epoch below its last vote in this shard. The candidate that got this vote relies
 /// on the set that was recorded then.
-pub(crate) fn recordable_versions(config: &Config, state: &ModelState, voter: VoterId, epoch: Epoch) -> Vec<u8> {
+pub(crate) fn recordable_versions(
+    config: &Config,
+    state: &ModelState,
+    voter: VoterId,
+    epoch: Epoch,
+) -> Vec<u8> {
     let v = state.voter(voter);
     if epoch < v.min_accepted_epoch(config, ProtocolFault::RecordsAfterVoting) {
         return Vec::new();
@@ -41,7 +46,13 @@ pub(crate) fn record(state: &mut ModelState, voter: VoterId, epoch: Epoch, versi
 /// - a candidate that knows less than the voter
 /// - a candidate outside the voter's last recorded in-sync set
 /// - any other candidate while it has promised a lease to a primary
-pub(crate) fn can_vote(config: &Config, state: &ModelState, voter: VoterId, copy: CopyId, epoch: Epoch) -> bool {
+pub(crate) fn can_vote(
+    config: &Config,
+    state: &ModelState,
+    voter: VoterId,
+    copy: CopyId,
+    epoch: Epoch,
+) -> bool {
     let v = state.voter(voter);
     let Some(request) = state.sent(epoch).requests[copy.index()] else { return false };
     let promised_to_other = v.promised != 0 && state.sent(v.promised).primary != Some(copy);

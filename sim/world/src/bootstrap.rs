@@ -9,8 +9,8 @@ use tokio::task::spawn_local;
 use tokio::time::sleep;
 
 use crate::link::NodeConnection;
-use crate::reshard;
 use crate::plan::SimFault;
+use crate::reshard;
 use crate::trace;
 use crate::world::{NODES, PORT, PRIMARIES, World};
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use desktop_client::session::replica::TextReplica;
 use desktop_client::session::status::ConnectionStatus;
-use desktop_client::session::{DocumentHandle, Collaborator, ServerAddress, SessionHandle, SessionSettings};
+use desktop_client::session::{Collaborator, DocumentHandle, ServerAddress, SessionHandle, SessionSettings};
 use rustidocs_document::DocumentKind;
 use rustidocs_runtime::rng::Rng;
 use tokio::time::sleep;
@@ -40,7 +40,8 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
 async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(), String> {
     let name = &desk.computer.name;
     let mut session = start_session(world, name, number)?;
-    let handle = session.open(world.document.clone(), DocumentKind::Text, true).map_err(|error| error.to_string())?;
+    let handle =
+        session.open(world.document.clone(), DocumentKind::Text, true).map_err(|error| error.to_string())?;
     let author = world.authors.borrow_mut().register();
     trace::line(name, format_args!("opens the document as author {author}"));
     let mut rng = Rng::from_seed(world.seed.wrapping_mul(1_000).wrapping_add(500 + author as u64));
@@ -88,9 +89,11 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
 /// Starts a desktop session. Users are assigned to services round-robin by `number`.
 pub(crate) fn start_session(world: &World, name: &str, number: usize) -> Result<SessionHandle, String> {
     let service = &world.services[number % world.services.len()].name;
-    let server =
-        format!("ws://{service}:{SERVICE_PORT}").parse::<ServerAddress>().map_err(|error| error.to_string())?;
-    let settings = SessionSettings { server, person: Collaborator::new(name, None), state: PathBuf::from("/state") };
+    let server = format!("ws://{service}:{SERVICE_PORT}")
+        .parse::<ServerAddress>()
+        .map_err(|error| error.to_string())?;
+    let settings =
+        SessionSettings { server, person: Collaborator::new(name, None), state: PathBuf::from("/state") };
     SessionHandle::start(settings, || {}).map_err(|error| error.to_string())
 }
 

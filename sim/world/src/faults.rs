@@ -7,7 +7,7 @@ use rustidocs_runtime::sim::Disk;
 use turmoil::Sim;
 
 use crate::network::{self, Network};
-use crate::plan::{SimFault, ScheduledFault};
+use crate::plan::{ScheduledFault, SimFault};
 use crate::trace;
 use crate::world::{Computer, NODES, World};
 

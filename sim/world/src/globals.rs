@@ -58,7 +58,10 @@ pub(crate) async fn check(world: &Rc<World>) {
             for words in [["AUTH", name, "secret"], ["FCALL_RO", name, "0"]] {
                 let answer = query(&machine.name, &words).await;
                 if answer.as_ref().and_then(Value::as_str) != Some("OK") {
-                    world.report_failure(format!("{}: {name} was saved, but {words:?} gets {answer:?}", machine.name));
+                    world.report_failure(format!(
+                        "{}: {name} was saved, but {words:?} gets {answer:?}",
+                        machine.name
+                    ));
                 }
             }
         }

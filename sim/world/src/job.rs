@@ -43,7 +43,11 @@ pub(crate) fn request(stream: &str, write: &str) -> Vec<String> {
 ///
 /// # Errors
 /// Reports the first inconsistent key.
-pub(crate) async fn check(link: &mut NodeConnection, stream: &str, mut writes: Vec<u64>) -> Result<(), String> {
+pub(crate) async fn check(
+    link: &mut NodeConnection,
+    stream: &str,
+    mut writes: Vec<u64>,
+) -> Result<(), String> {
     writes.sort_unstable();
     let [hash, counter, places, sorted] = companions(stream);
     let mut ask = async |words: &[&str]| match link.request(words, TIMEOUT).await {

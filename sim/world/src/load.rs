@@ -80,7 +80,14 @@ impl LoadClient {
             keys.push(key.name.clone());
             world.oracle.borrow_mut().keys.insert(key.name.clone(), key);
         }
-        LoadClient { world, name: format!("c{number}"), relies, router: Router::new(hosts, greeting), keys, rng }
+        LoadClient {
+            world,
+            name: format!("c{number}"),
+            relies,
+            router: Router::new(hosts, greeting),
+            keys,
+            rng,
+        }
     }
 
     pub(crate) async fn run(mut self) {

@@ -18,7 +18,7 @@ use tokio::time::sleep;
 
 use crate::invariants::digests;
 use crate::trace;
-use crate::world::{NodeMachine, PORT, LogDump, SimStage, World};
+use crate::world::{LogDump, NodeMachine, PORT, SimStage, World};
 
 /// A node's log directory.
 const LOG: &str = "/data/appendonlydir";
@@ -149,7 +149,10 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
                 let leased = node.view.is_leased();
                 world.writers.borrow_mut().observe(world, &machine.name, engine, leased);
                 machine.in_sync.set(engine.in_sync_summary().map_or(0, |(_, copies)| copies));
-                engine.collection_sizes().into_iter().for_each(|(what, count)| machine.host.report_gauge(what, count));
+                engine
+                    .collection_sizes()
+                    .into_iter()
+                    .for_each(|(what, count)| machine.host.report_gauge(what, count));
             });
             report_usage(machine, node, bus);
         }

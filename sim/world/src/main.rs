@@ -26,21 +26,21 @@
 //! - [`trace`]: a run's event trace. [`determinism`]: compares two runs of one seed.
 
 mod authors;
-mod desktop;
-mod faults;
 mod bootstrap;
+mod desktop;
+mod determinism;
+mod faults;
 mod globals;
 mod invariants;
 mod job;
 mod link;
 mod load;
 mod machine;
-mod determinism;
-mod reshard;
 mod network;
 mod oracle;
 mod plan;
 mod readers;
+mod reshard;
 mod router;
 mod run;
 mod script;

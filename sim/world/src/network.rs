@@ -18,7 +18,13 @@ pub(crate) struct Network {
 
 impl Network {
     /// Blocks these links for the given partition.
-    pub(crate) fn block(&mut self, cause: u64, ways: BTreeSet<DirectedLink>, sim: &Sim<'_>, names: &[String]) {
+    pub(crate) fn block(
+        &mut self,
+        cause: u64,
+        ways: BTreeSet<DirectedLink>,
+        sim: &Sim<'_>,
+        names: &[String],
+    ) {
         self.causes.push((cause, ways));
         self.apply(sim, names);
     }
@@ -30,7 +36,8 @@ impl Network {
     }
 
     fn apply(&mut self, sim: &Sim<'_>, names: &[String]) {
-        let blocked: BTreeSet<DirectedLink> = self.causes.iter().flat_map(|(_, ways)| ways).copied().collect();
+        let blocked: BTreeSet<DirectedLink> =
+            self.causes.iter().flat_map(|(_, ways)| ways).copied().collect();
         for &(from, to) in blocked.difference(&self.blocked) {
             sim.partition_oneway(names[from].as_str(), names[to].as_str());
         }

@@ -7,7 +7,7 @@ use shared::resp::value::Value;
 use shared::slot::Slot;
 use tokio::time::sleep;
 
-use crate::link::{NodeConnection, NoReply};
+use crate::link::{NoReply, NodeConnection};
 
 /// Timeout for a reply.
 const TIMEOUT: Duration = Duration::from_millis(1_500);

@@ -12,12 +12,12 @@ use tokio::time::sleep;
 use turmoil::{Builder, Sim};
 
 use crate::faults::{Faults, LATENCY_MS_MAX};
-use crate::load::{CLIENTS, LoadClient, LATE_CLIENTS};
+use crate::load::{CLIENTS, LATE_CLIENTS, LoadClient};
 use crate::plan::{LOAD_MS, Plan};
-use crate::readers::{READERS, QuorumReader};
+use crate::readers::{QuorumReader, READERS};
 use crate::script::Script;
 use crate::world::{NODES, SimStage, World};
-use crate::{desktop, bootstrap, globals, invariants, machine, reshard, service, spreadsheet, trace};
+use crate::{bootstrap, desktop, globals, invariants, machine, reshard, service, spreadsheet, trace};
 
 /// Wall clock time at the start of a run, in Unix seconds.
 const EPOCH_S: u64 = 1_700_000_000;
@@ -131,7 +131,8 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
     let late: Vec<LoadClient> =
         (CLIENTS..CLIENTS + LATE_CLIENTS).map(|number| LoadClient::new(Rc::clone(world), number)).collect();
     add_shared_host(&mut sim, "late", late.into_iter().map(LoadClient::run).collect());
-    let readers: Vec<QuorumReader> = (0..READERS).map(|number| QuorumReader::new(Rc::clone(world), number)).collect();
+    let readers: Vec<QuorumReader> =
+        (0..READERS).map(|number| QuorumReader::new(Rc::clone(world), number)).collect();
     add_shared_host(&mut sim, "readers", readers.into_iter().map(QuorumReader::run).collect());
     add_shared_host(&mut sim, "script", vec![Script::new(Rc::clone(world)).run()]);
     add_shared_host(&mut sim, "globals", vec![globals::run(Rc::clone(world))]);

@@ -47,7 +47,9 @@ impl Script {
     /// written.
     pub(crate) async fn update_markers(&mut self, number: u64) -> Option<String> {
         let (slot, key) = (self.world.document.slot(), self.world.document.snapshot_key());
-        let RequestOutcome::Answered(read, _) = self.router.request(slot, &["GET", &key]).await else { return None };
+        let RequestOutcome::Answered(read, _) = self.router.request(slot, &["GET", &key]).await else {
+            return None;
+        };
         let mark = format!("[{number}] ");
         let text = match read.as_str()? {
             read if read.contains('[') => replace_markers(read, &mark),

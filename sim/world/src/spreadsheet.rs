@@ -9,7 +9,7 @@ use std::time::Duration;
 use desktop_client::session::status::ConnectionStatus;
 use doc_service::room::save::load;
 use rustidocs_document::DocumentKind;
-use rustidocs_editor::oracle::{self, PriceListKind, ListEditor, STRUCTURAL, USERS};
+use rustidocs_editor::oracle::{self, ListEditor, PriceListKind, STRUCTURAL, USERS};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::client::document::DocumentClient;
 use rustidocs_runtime::rng::Rng;
@@ -67,7 +67,8 @@ async fn edit(world: &World, number: usize) -> Result<(), Box<dyn Error>> {
         let (news, mut editor) = (session.take().document.unwrap_or_default(), user.editor.borrow_mut());
         let editor = editor.as_mut().filter(|_| news.closed.is_none()).ok_or("the spreadsheet was closed")?;
         editor.receive(&news.updates);
-        news.status.inspect(|it| user.is_saved.set(it.connection == ConnectionStatus::Online && it.unsaved == 0));
+        news.status
+            .inspect(|it| user.is_saved.set(it.connection == ConnectionStatus::Online && it.unsaved == 0));
         if !editor.has_list() && number == 0 && news.ready {
             editor.create_list();
         } else if editor.has_list() && world.stage.get() == SimStage::Load && random.below(3) == 0 {
@@ -91,8 +92,9 @@ pub(crate) async fn check(world: &World) -> Result<(), Box<dyn Error>> {
     let settled = async {
         loop {
             let content = DocumentClient::new(&client, &id).load().await.ok();
-            let stored =
-                content.and_then(|it| SheetDocument::from_document(load::merge(DocumentKind::Sheet, it).ok()?.document).ok());
+            let stored = content.and_then(|it| {
+                SheetDocument::from_document(load::merge(DocumentKind::Sheet, it).ok()?.document).ok()
+            });
             let has = |user: &SheetUser, stored: &SheetDocument| {
                 let is_equal = |it: &ListEditor| {
                     it.has_list() && it.document.document().state_vector() == stored.document().state_vector()

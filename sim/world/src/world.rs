@@ -14,7 +14,7 @@ use crate::authors::Authors;
 use crate::invariants::epochs::Epochs;
 use crate::invariants::one_writer::Writers;
 use crate::oracle::Oracle;
-use crate::plan::{SimFault, Plan};
+use crate::plan::{Plan, SimFault};
 use crate::spreadsheet::{self, SheetUser};
 use crate::trace;
 

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use super::node::Workload;
 use super::report::{Goal, ReportRow, ReportSection, median};
-use super::server::{ServerKind, BenchServer, free_port};
+use super::server::{BenchServer, ServerKind, free_port};
 use crate::child::run_to_completion;
 
 const LOAD: Workload = Workload::new("set", 100, 16, Goal::AtLeast(0.0));

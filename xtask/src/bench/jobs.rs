@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric};
-use crate::child::{cargo_command, run_to_completion, output};
+use crate::child::{cargo_command, output, run_to_completion};
 use crate::repository::profile_dir;
 use crate::{ecosystem, test};
 

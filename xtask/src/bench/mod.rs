@@ -18,6 +18,7 @@
 //! - [`publish`]: the cluster-wide cost of a published message.
 //! - [`report`]: Markdown tables of results and goals.
 
+mod desktop;
 mod documents;
 mod encryption;
 mod failover;
@@ -30,7 +31,6 @@ mod report;
 mod server;
 mod service;
 mod sheets;
-mod desktop;
 
 pub(crate) use server::free_port;
 

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use super::report::{Goal, ReportRow, ReportSection, json_metric, median};
-use super::server::{ServerKind, BenchServer};
+use super::server::{BenchServer, ServerKind};
 use crate::child::output;
 use crate::repository::root;
 
@@ -16,8 +16,11 @@ const JOBS: u32 = 10_000;
 const VALKEY: ServerKind = ServerKind::Other("valkey-server", "9.1");
 
 /// Our node, then the others.
-const SERVERS: [(&str, ServerKind); 3] =
-    [("RustiDocs", ServerKind::Ours), ("Valkey", VALKEY), ("Redis", ServerKind::Other("redis-server", "8.8"))];
+const SERVERS: [(&str, ServerKind); 3] = [
+    ("RustiDocs", ServerKind::Ours),
+    ("Valkey", VALKEY),
+    ("Redis", ServerKind::Other("redis-server", "8.8")),
+];
 
 /// A rate limiter, which calls three commands.
 const SCRIPT: &str = "local count = redis.call('incr', KEYS[1]) redis.call('pexpire', KEYS[1], ARGV[1]) \
@@ -37,7 +40,13 @@ pub(super) struct Workload {
 
 impl Workload {
     pub(super) const fn new(command: &'static str, value_bytes: u32, pipeline: u32, goal: Goal) -> Workload {
-        Workload { command, value_bytes, pipeline, requests: if pipeline == 1 { 100_000 } else { 500_000 }, goal }
+        Workload {
+            command,
+            value_bytes,
+            pipeline,
+            requests: if pipeline == 1 { 100_000 } else { 500_000 },
+            goal,
+        }
     }
 }
 
@@ -75,7 +84,11 @@ pub(super) struct Measurement {
     pub(super) cpu_us: f64,
 }
 
-fn throughput(appendonly: bool, groups: &[(usize, &[Workload])], rounds: usize) -> Result<ReportSection, String> {
+fn throughput(
+    appendonly: bool,
+    groups: &[(usize, &[Workload])],
+    rounds: usize,
+) -> Result<ReportSection, String> {
     let mut rows = Vec::new();
     for (value_bytes, loads) in groups {
         let mut servers = Vec::new();
@@ -105,8 +118,9 @@ fn throughput(appendonly: bool, groups: &[(usize, &[Workload])], rounds: usize) 
 impl Workload {
     /// Compares our node with the best other server. Each round has results for all [`SERVERS`].
     fn row(&self, rounds: &[Vec<Measurement>]) -> ReportRow {
-        let middle =
-            |figure: &dyn Fn(&[Measurement]) -> f64| median(rounds.iter().map(|round| figure(round)).collect());
+        let middle = |figure: &dyn Fn(&[Measurement]) -> f64| {
+            median(rounds.iter().map(|round| figure(round)).collect())
+        };
         let ratio = |other: usize| match self.goal {
             Goal::AtLeast(_) => middle(&|round| round[0].per_second / round[other].per_second),
             Goal::AtMost(_) => middle(&|round| round[0].cpu_us / round[other].cpu_us),
@@ -140,7 +154,10 @@ impl Workload {
         let before = server.cpu_seconds();
         let per_second =
             if self.command == "bullmq" { self.jobs(server)? } else { self.commands(connection)? };
-        Ok(Measurement { per_second, cpu_us: (server.cpu_seconds() - before) / f64::from(self.requests) * 1e6 })
+        Ok(Measurement {
+            per_second,
+            cpu_us: (server.cpu_seconds() - before) / f64::from(self.requests) * 1e6,
+        })
     }
 
     fn jobs(&self, server: &BenchServer) -> Result<f64, String> {

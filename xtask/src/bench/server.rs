@@ -37,7 +37,11 @@ impl BenchServer {
     }
 
     /// Starts a server with extra `--NAME VALUE` options.
-    pub(super) fn start_with(kind: ServerKind, appendonly: bool, options: &[&str]) -> Result<BenchServer, String> {
+    pub(super) fn start_with(
+        kind: ServerKind,
+        appendonly: bool,
+        options: &[&str],
+    ) -> Result<BenchServer, String> {
         let port = free_port()?;
         let folder = std::env::temp_dir().join(format!("rustidocs-bench-{}-{port}", std::process::id()));
         fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;

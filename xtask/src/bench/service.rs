@@ -88,8 +88,20 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
         comparison_row("1,000 edits to one document: CPU time", &burst, "ms", 0.2, cpu(1e3, "edits"))?,
         comparison_row("1,000 deliveries with 200 users typing: CPU time", &crowd, "ms", 0.5, deliveries)?,
         comparison_row("keystroke latency with 200 users typing: p99", &crowd, "ms", 0.5, named("p99"))?,
-        comparison_row("one keystroke in a document with 270,000 edits: CPU time", &long_text, "ms", 0.8, letter)?,
-        comparison_row("one keystroke, 200 documents with one user each: CPU time", &many, "ms", 0.6, letter)?,
+        comparison_row(
+            "one keystroke in a document with 270,000 edits: CPU time",
+            &long_text,
+            "ms",
+            0.8,
+            letter,
+        )?,
+        comparison_row(
+            "one keystroke, 200 documents with one user each: CPU time",
+            &many,
+            "ms",
+            0.6,
+            letter,
+        )?,
         comparison_row(
             "1,000 deliveries in a room of 100 with 10 users typing: CPU time",
             &room,
@@ -104,7 +116,13 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
             0.8,
             named("kib_per_document"),
         )?,
-        comparison_row("cold open of the long document: load time", &cold_open, "ms", 0.1, named("median_ms"))?,
+        comparison_row(
+            "cold open of the long document: load time",
+            &cold_open,
+            "ms",
+            0.1,
+            named("median_ms"),
+        )?,
         ReportRow {
             figure: median(idle.iter().map(|[ours, _]| share(ours)).collect::<Result<_, _>>()?),
             ..comparison_row("1,000 idle open documents: CPU usage", &idle, "%", 1.0, share)?

@@ -45,5 +45,10 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
             Goal::AtMost(694.0),
         )?,
     ];
-    Ok(vec![ReportSection { title: "Spreadsheets at scale".into(), peer: "an empty sheet", how: HOW.into(), rows }])
+    Ok(vec![ReportSection {
+        title: "Spreadsheets at scale".into(),
+        peer: "an empty sheet",
+        how: HOW.into(),
+        rows,
+    }])
 }

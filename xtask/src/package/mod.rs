@@ -13,7 +13,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::child::{cargo_command, run_to_completion, output};
+use crate::child::{cargo_command, output, run_to_completion};
 use crate::repository::{profile_dir, root};
 use crate::{TaskResult, setup, translations, web};
 
@@ -140,7 +140,10 @@ fn prepare(package: &Package, programs: &Path) -> TaskResult {
         manuals.arg(&program).arg(&share).arg(&day);
         run_to_completion(manuals)?;
     }
-    write(&share.join(format!("doc/{}/libraries.txt", package.name)), &licenses::third_party_notices(package)?)?;
+    write(
+        &share.join(format!("doc/{}/libraries.txt", package.name)),
+        &licenses::third_party_notices(package)?,
+    )?;
     let changelog = format!(
         "{} ({VERSION}-1) unstable; urgency=medium\n\n  * See changelog.gz.\n\n \
          -- The RustiDocs developers <developers@rustidocs.example>  {}\n",

@@ -43,7 +43,8 @@ pub(crate) fn run(arguments: &[String]) -> TaskResult {
     println!("xtask: starting the cluster and the document service");
     let mut nodes = cluster::start(&profile_dir("debug").join(NODE), &root().join(".local/cluster"))?;
     let mut documents = start_service()?;
-    samples::create_samples(document).map_err(|error| format!("failed to create document “{document}”: {error}"))?;
+    samples::create_samples(document)
+        .map_err(|error| format!("failed to create document “{document}”: {error}"))?;
     let server = format!("ws://127.0.0.1:{SERVICE_PORT}");
     let page = format!("http://127.0.0.1:{SERVICE_PORT}/d/{document}");
     let (first, last) = (cluster::PORT, cluster::ports().next_back().unwrap_or(cluster::PORT));
@@ -110,7 +111,8 @@ fn start_service() -> Result<Service, String> {
         (format!("127.0.0.1:{SERVICE_PORT}"), format!("redis://127.0.0.1:{}", cluster::PORT));
     let objects = crate::repository::root().join(".local/objects");
     let arguments = ["--listen", &listen, "--cluster", &seed, "--objects", &objects.to_string_lossy()];
-    let mut service = Service::start("the document service", &profile_dir("debug").join(SERVICE), &arguments)?;
+    let mut service =
+        Service::start("the document service", &profile_dir("debug").join(SERVICE), &arguments)?;
     wait_until_listening(&mut service, SERVICE_PORT)?;
     Ok(service)
 }

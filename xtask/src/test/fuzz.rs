@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::child::{run_to_completion, output};
+use crate::child::{output, run_to_completion};
 use crate::repository::root;
 use crate::{TaskResult, setup};
 

@@ -16,7 +16,7 @@ use std::process::Command;
 use crate::bench::free_port;
 use crate::child::{Service, run_to_completion};
 use crate::repository::{profile_dir, root};
-use crate::{TaskResult, build, openapi, package, ecosystem, redis_suite, setup, sim, translations, web};
+use crate::{TaskResult, build, ecosystem, openapi, package, redis_suite, setup, sim, translations, web};
 
 /// Makes randomized tests try more cases than usual: [`rustidocs_runtime::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");

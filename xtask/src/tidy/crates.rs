@@ -131,13 +131,21 @@ mod tests {
     #[test]
     fn document_crates_can_use_the_runtime_only_in_tests() {
         assert_eq!(violations(CALC, &[], "[dependencies]\nrustidocs-runtime.workspace = true\n").len(), 1);
-        assert_eq!(violations(CALC, &[], "[dev-dependencies]\nrustidocs-runtime.workspace = true\n").len(), 0);
+        assert_eq!(
+            violations(CALC, &[], "[dev-dependencies]\nrustidocs-runtime.workspace = true\n").len(),
+            0
+        );
     }
 
     #[test]
     fn rejects_forbidden_import_and_non_workspace_version() {
-        assert!(violations("cluster", &["shared"], "[dependencies]\nshared = { workspace = true }\n").is_empty());
-        assert_eq!(violations("doc-service", &["shared"], "[dependencies]\ncluster.workspace = true\n").len(), 1);
+        assert!(
+            violations("cluster", &["shared"], "[dependencies]\nshared = { workspace = true }\n").is_empty()
+        );
+        assert_eq!(
+            violations("doc-service", &["shared"], "[dependencies]\ncluster.workspace = true\n").len(),
+            1
+        );
         assert_eq!(violations("shared", &[], "[dev-dependencies]\nbytes = \"1\"\n").len(), 1);
     }
 }

@@ -149,7 +149,8 @@ impl<'t> Crate<'t> {
     }
 
     fn check_cycles(&self, arrows: &ImportEdges<'t>, faults: &mut Vec<String>) {
-        let reached: Vec<BTreeSet<usize>> = (0..self.files.len()).map(|from| reachable_files(arrows, from)).collect();
+        let reached: Vec<BTreeSet<usize>> =
+            (0..self.files.len()).map(|from| reachable_files(arrows, from)).collect();
         let mut told = BTreeSet::new();
         for from in 0..self.files.len() {
             let circle: BTreeSet<usize> =

@@ -110,7 +110,10 @@ mod tests {
     fn only_the_facade_uses_sockets_and_files_outside_tests() {
         assert_eq!(violation_count("cluster/src/a.rs", "//! x\nuse std::fs::File;\n"), 1);
         assert_eq!(violation_count("shared/runtime/src/fs.rs", "//! x\nuse std::fs::File;\n"), 0);
-        assert_eq!(violation_count("cluster/src/a.rs", "//! x\n#[cfg(test)]\nmod tests { use std::fs; }\n"), 0);
+        assert_eq!(
+            violation_count("cluster/src/a.rs", "//! x\n#[cfg(test)]\nmod tests { use std::fs; }\n"),
+            0
+        );
         assert_eq!(violation_count("desktop-client/src/session/a.rs", "//! x\nuse relm4::gtk;\n"), 1);
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::heap;
 use crate::scope::{self, JsonSettings};
-use crate::values::{Functions, Result, State, LuaTable, Val, Values, fail, number};
+use crate::values::{Functions, LuaTable, Result, State, Val, Values, fail, number};
 
 pub(super) const FUNCTIONS: Functions = &[
     ("encode", encode),

@@ -16,7 +16,7 @@ mod standard;
 use rilua::StdLib;
 
 use crate::sandbox;
-use crate::values::{Functions, Result, State, LuaTable, Val, Values, add_functions};
+use crate::values::{Functions, LuaTable, Result, State, Val, Values, add_functions};
 
 /// rilua globals that are exposed to scripts unchanged.
 const TAKEN: &str = "_VERSION assert error gcinfo getmetatable ipairs rawequal select tonumber tostring type";

@@ -108,7 +108,9 @@ impl Matcher<'_> {
                     let (set, rest) = split_class(rest)?;
                     let before = at.checked_sub(1).map_or(0, |before| self.subject[before]);
                     (
-                        (!matches_class(set, before) && matches_class(set, ahead.first().copied().unwrap_or(0))).then_some(0),
+                        (!matches_class(set, before)
+                            && matches_class(set, ahead.first().copied().unwrap_or(0)))
+                        .then_some(0),
                         rest,
                     )
                 }
@@ -146,7 +148,9 @@ impl Matcher<'_> {
                 return Ok(found);
             }
             self.charge_steps(class.len())?;
-            if kind == b'?' && end > at || !self.subject.get(end).is_some_and(|byte| matches_class(class, *byte)) {
+            if kind == b'?' && end > at
+                || !self.subject.get(end).is_some_and(|byte| matches_class(class, *byte))
+            {
                 break;
             }
             end += 1;

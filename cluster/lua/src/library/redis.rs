@@ -5,8 +5,8 @@ use shared::resp::Protocol;
 use shared::resp::write::{self, Digits};
 
 use crate::header::{self, ScriptFlags};
-use crate::scope::{self, ScriptCommand, Function, RegisteredFunction, ScriptScope};
-use crate::values::{Functions, Result, State, LuaTable, Val, Values, add_functions, number};
+use crate::scope::{self, Function, RegisteredFunction, ScriptCommand, ScriptScope};
+use crate::values::{Functions, LuaTable, Result, State, Val, Values, add_functions, number};
 use crate::{heap, resp, sandbox};
 
 /// The Redis version that scripting is compatible with.
@@ -76,7 +76,10 @@ fn raise_error<T>(state: &mut State, message: &str) -> Result<T> {
 }
 
 /// Encodes the arguments of the running function as a command.
-fn encode(state: &State, ScriptCommand { request, words }: &mut ScriptCommand) -> std::result::Result<(), &'static str> {
+fn encode(
+    state: &State,
+    ScriptCommand { request, words }: &mut ScriptCommand,
+) -> std::result::Result<(), &'static str> {
     if state.count() == 0 {
         return Err("Please specify at least one argument for this redis lib call");
     }
@@ -136,7 +139,8 @@ fn single_string_argument(state: &State) -> Option<String> {
 }
 
 fn error_reply(state: &mut State) -> Result<u32> {
-    let text = single_string_argument(state).unwrap_or_else(|| "ERR wrong number or type of arguments".into());
+    let text =
+        single_string_argument(state).unwrap_or_else(|| "ERR wrong number or type of arguments".into());
     let text = text.strip_prefix('-').unwrap_or(&text);
     let (code, message) = text.split_once(' ').unwrap_or(("ERR", text));
     let error = error_table(state, &format!("{code} {}", message.trim_matches(['\r', '\n'])))?;
@@ -178,7 +182,10 @@ fn set_replication(state: &mut State) -> Result<u32> {
         Ok(Ok(0..REPL_ALL)) => {
             raise_error(state, "Only REPL_ALL is supported: every write reaches the log and the replicas.")
         }
-        _ => raise_error(state, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE."),
+        _ => raise_error(
+            state,
+            "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.",
+        ),
     }
 }
 

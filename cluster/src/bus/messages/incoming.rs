@@ -72,7 +72,11 @@ impl IncomingLink {
 }
 
 /// Takes over a connection whose first packet, at the front of `buffer`, identifies it as a message link.
-pub(in super::super) fn take_over(bus: &Arc<Bus>, stream: TcpStream, buffer: BytesMut) -> Result<(), LinkCloseReason> {
+pub(in super::super) fn take_over(
+    bus: &Arc<Bus>,
+    stream: TcpStream,
+    buffer: BytesMut,
+) -> Result<(), LinkCloseReason> {
     let peer = validate_handshake(bus, &buffer)?;
     bus.counters.record_received(PacketKind::Publisher);
     let stream = DetachedStream::from(stream)?;
@@ -146,7 +150,12 @@ async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> LinkCloseReason {
 }
 
 /// Delivers published messages.
-async fn read(bus: &Bus, link: &IncomingLink, mut reader: ReadHalf<'_>, mut buffer: BytesMut) -> LinkCloseReason {
+async fn read(
+    bus: &Bus,
+    link: &IncomingLink,
+    mut reader: ReadHalf<'_>,
+    mut buffer: BytesMut,
+) -> LinkCloseReason {
     loop {
         let before = buffer.len();
         match handle_packets(bus, link, &buffer) {

@@ -73,7 +73,8 @@ impl IncomingLinks {
 
     /// Disconnects peers that have not acknowledged `version`.
     pub(super) fn disconnect_unacked(&self, version: u64) {
-        let late: Vec<_> = self.links.lock().extract_if(.., |_, link| link.acked_version() < version).collect();
+        let late: Vec<_> =
+            self.links.lock().extract_if(.., |_, link| link.acked_version() < version).collect();
         for (peer, link) in late {
             tracing::warn!(%peer, "peer is not reading subscription updates; resetting its link");
             link.request_close();

@@ -13,9 +13,9 @@ use shared::node_id::NodeId;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::super::packet::{BadPacket, PacketFrame, PacketKind, PACKET_BYTES_MIN, begin, finish};
+use super::super::packet::{BadPacket, PACKET_BYTES_MIN, PacketFrame, PacketKind, begin, finish};
 use super::super::wire::PacketReader;
-use crate::pubsub::interest::{InterestUpdate, InterestTopic, Topics};
+use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
 
 /// Maximum size of a published message plus its channel, in bytes.
 pub const PUBLISHED_BYTES_MAX: usize = BUS_PACKET_BYTES_MAX - PACKET_BYTES_MIN - 4;

@@ -109,7 +109,9 @@ impl MessageLinks {
         for link in self.outgoing.read().iter().filter(|link| link.interests.has(slot)) {
             let packet = match &packet {
                 Some(packet) => packet.clone(),
-                None => packet.insert(link_packet::publish(me, channel, payload).ok_or(MessageTooLong)?).clone(),
+                None => {
+                    packet.insert(link_packet::publish(me, channel, payload).ok_or(MessageTooLong)?).clone()
+                }
             };
             match link.queue.push(packet) {
                 true => sent += 1,

@@ -6,7 +6,7 @@ use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use super::super::packet::BadPacket;
-use crate::pubsub::interest::{InterestUpdate, InterestTopic, Topics};
+use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
 
 /// A peer's interests (2 KiB). Checked for every published message, with one or two loads and no lock.
 #[derive(Debug)]
@@ -106,7 +106,10 @@ mod tests {
         assert!(interests.has(slot(1)) && !interests.is_known());
         let slots = [slot(0), slot(9), slot(16_383)];
         interests
-            .apply_update(&InterestUpdate::Full(Topics { slots: slots.into_iter().collect(), patterns: false }))
+            .apply_update(&InterestUpdate::Full(Topics {
+                slots: slots.into_iter().collect(),
+                patterns: false,
+            }))
             .unwrap();
         assert!(Slot::all().all(|slot| interests.has(slot) == slots.contains(&slot)));
         interests
@@ -134,7 +137,9 @@ mod tests {
     #[test]
     fn rejects_incremental_update_before_full_set() {
         let interests = PeerInterests::default();
-        assert!(interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, true)])).is_err());
+        assert!(
+            interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, true)])).is_err()
+        );
         assert!(!interests.is_known());
     }
 }

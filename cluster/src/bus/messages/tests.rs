@@ -9,7 +9,7 @@ use super::link_packet::{LinkPacket, PUBLISHED_BYTES_MAX};
 use super::*;
 use crate::bus::packet::{self, BadPacket, PacketFrame};
 use crate::engine::Message;
-use crate::pubsub::interest::{InterestUpdate, InterestTopic, Topics};
+use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
 
 fn node_id(number: u8) -> NodeId {
     NodeId::from_bytes([number; 20])
@@ -76,7 +76,8 @@ proptest! {
 
 #[test]
 fn rejects_invalid_fields_despite_valid_crc() {
-    let read = |kind, body: &[u8]| link_packet::read(PacketFrame { kind, sender: node_id(1), body }).unwrap_err();
+    let read =
+        |kind, body: &[u8]| link_packet::read(PacketFrame { kind, sender: node_id(1), body }).unwrap_err();
     let no_slot = [&[0; 8][..], &[0, 1], &[0x40, 1, 1]].concat();
     assert_eq!(read(PacketKind::InterestChanges, &no_slot), BadPacket::Value("an invalid slot"));
     let many = u16::try_from(INTEREST_CHANGES_MAX + 1).unwrap().to_be_bytes();
@@ -103,7 +104,8 @@ fn address(port: u16) -> SocketAddr {
 /// Links to nodes 1 to 3, which have not sent their interests yet.
 fn three_links() -> (MessageLinks, Vec<Arc<OutgoingLink>>, Counters) {
     let messages = MessageLinks::default();
-    let links = messages.dial(&[(node_id(1), address(1)), (node_id(2), address(2)), (node_id(3), address(3))], 0);
+    let links =
+        messages.dial(&[(node_id(1), address(1)), (node_id(2), address(2)), (node_id(3), address(3))], 0);
     assert_eq!(links.len(), 3);
     (messages, links, Counters::default())
 }
@@ -128,7 +130,9 @@ fn publishes_to_peers_with_matching_or_unknown_interests() {
 #[test]
 fn rejects_oversized_message_regardless_of_subscribers() {
     let (messages, links, counters) = three_links();
-    links.iter().for_each(|link| link.interests.apply_update(&InterestUpdate::Full(Topics::default())).unwrap());
+    links
+        .iter()
+        .for_each(|link| link.interests.apply_update(&InterestUpdate::Full(Topics::default())).unwrap());
     let payload = vec![0; PUBLISHED_BYTES_MAX];
     assert_eq!(messages.publish(node_id(9), b"", &payload, &counters), Ok(()));
     assert_eq!(messages.publish(node_id(9), b"c", &payload, &counters), Err(MessageTooLong));

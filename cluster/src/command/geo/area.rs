@@ -51,7 +51,9 @@ impl Area {
     /// Returns a point's distance from the center in meters, if it is inside the area.
     pub(super) fn distance_if_inside(&self, point: Point) -> Option<f64> {
         let is_inside = match &self.shape {
-            GeoShape::Circle { radius } => return Some(self.centre.distance(point)).filter(|far| far <= radius),
+            GeoShape::Circle { radius } => {
+                return Some(self.centre.distance(point)).filter(|far| far <= radius);
+            }
             GeoShape::Box { half_width, half_height } => {
                 let on_meridian = Point { longitude: self.centre.longitude, ..point };
                 on_meridian.distance(self.centre) <= *half_height
@@ -101,7 +103,10 @@ impl Area {
             }
             GeoShape::Box { half_width, half_height } => {
                 let polemost = (latitude + degrees(half_height / EARTH_RADIUS_M)).min(LATITUDE.limit);
-                self.bounds_around_center(2.0 * angle(sine(half_width / 2.0) / polemost.to_radians().cos()), *half_height)
+                self.bounds_around_center(
+                    2.0 * angle(sine(half_width / 2.0) / polemost.to_radians().cos()),
+                    *half_height,
+                )
             }
             GeoShape::Polygon(corners) => {
                 let none = BoundingBox { west: f64::MAX, east: f64::MIN, south: f64::MAX, north: f64::MIN };

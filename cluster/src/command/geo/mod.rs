@@ -15,7 +15,9 @@ mod search;
 use self::point::{LATITUDE, LONGITUDE, Point};
 use super::flag::{DENY_OOM, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, OwnedRequest, sorted_set};
+use super::{
+    Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, OwnedRequest, Reply, sorted_set,
+};
 use crate::keyspace::value::SortedSet;
 
 type CommandResult = Result<(), CommandError>;
@@ -82,7 +84,9 @@ fn geohash(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     let set = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     for member in args.from(2) {
-        reply.bulk_or_null(member_position(set, member).map(Point::geohash).as_ref().map(|letters| &letters[..]));
+        reply.bulk_or_null(
+            member_position(set, member).map(Point::geohash).as_ref().map(|letters| &letters[..]),
+        );
     }
     Ok(())
 }

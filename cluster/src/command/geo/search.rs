@@ -4,7 +4,7 @@ use shared::resp::double;
 
 use super::area::{Area, GeoShape, polygon_center};
 use super::point::Point;
-use super::{CommandResult, member_position, parse_point, reply_distance, reply_point, parse_unit};
+use super::{CommandResult, member_position, parse_point, parse_unit, reply_distance, reply_point};
 use crate::command::{Args, CommandError, KeyContext, Reply, sorted_set};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
@@ -50,23 +50,43 @@ struct Query<'a> {
     stores_distances: bool,
 }
 
-pub(super) fn geosearch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn geosearch(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     search(context, args, reply, SearchVariant::Search)
 }
 
-pub(super) fn geosearchstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn geosearchstore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     search(context, args, reply, SearchVariant::SearchStore)
 }
 
-pub(super) fn georadius(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn georadius(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: true })
 }
 
-pub(super) fn georadius_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn georadius_ro(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: false })
 }
 
-pub(super) fn georadiusbymember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn georadiusbymember(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: true })
 }
 
@@ -90,7 +110,12 @@ pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) 
     destination.into_iter().for_each(found);
 }
 
-fn search(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, form: SearchVariant) -> CommandResult {
+fn search(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+    form: SearchVariant,
+) -> CommandResult {
     context.count_lookups(true);
     let set = context.find::<SortedSet>(args.at(if form == SearchVariant::SearchStore { 2 } else { 1 }))?;
     let mut query = Query::parse(&args, form, set)?;
@@ -125,7 +150,11 @@ fn log_members(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
 
 impl<'a> Query<'a> {
     /// Parses a request. `set` is used when the center is a member.
-    fn parse(args: &Args<'a>, form: SearchVariant, set: Option<&SortedSet>) -> Result<Query<'a>, CommandError> {
+    fn parse(
+        args: &Args<'a>,
+        form: SearchVariant,
+        set: Option<&SortedSet>,
+    ) -> Result<Query<'a>, CommandError> {
         let mut query = Query { unit_m: 1.0, ..Query::default() };
         let mut at = match form {
             SearchVariant::Search => 2,
@@ -195,7 +224,8 @@ impl<'a> Query<'a> {
         let is = |word, arguments: usize| args.is(at, word) && at + arguments < args.len();
         match (self.origin, &self.shape) {
             (None | Some(Origin::Member), _) if is("frommember", 1) => {
-                (self.origin, self.centre) = (Some(Origin::Member), center_from_member(set, args.at(at + 1))?);
+                (self.origin, self.centre) =
+                    (Some(Origin::Member), center_from_member(set, args.at(at + 1))?);
                 Ok(1)
             }
             (None | Some(Origin::Point), _) if is("fromlonlat", 2) => {
@@ -205,8 +235,12 @@ impl<'a> Query<'a> {
             (_, None | Some(GeoShape::Circle { .. })) if is("byradius", 2) => {
                 self.parse_circle(args, at + 1).map(|()| 2)
             }
-            (_, None | Some(GeoShape::Box { .. })) if is("bybox", 3) => self.parse_box(args, at + 1).map(|()| 3),
-            (None, None) | (Some(Origin::Polygon), _) if is("bypolygon", 2) => self.parse_polygon(args, at + 1),
+            (_, None | Some(GeoShape::Box { .. })) if is("bybox", 3) => {
+                self.parse_box(args, at + 1).map(|()| 3)
+            }
+            (None, None) | (Some(Origin::Polygon), _) if is("bypolygon", 2) => {
+                self.parse_polygon(args, at + 1)
+            }
             _ => Err(CommandError::Syntax),
         }
     }

@@ -60,7 +60,9 @@ impl ExpiryChange {
                 &[b"HPEXPIREAT", key, deadline.to_string().as_bytes(), b"FIELDS", count.as_bytes()],
                 KeyspaceEvent::FIELD_DEADLINE,
             ),
-            ExpiryChange::Persist => log(&[b"HPERSIST", key, b"FIELDS", count.as_bytes()], KeyspaceEvent::FIELDS_PERSIST),
+            ExpiryChange::Persist => {
+                log(&[b"HPERSIST", key, b"FIELDS", count.as_bytes()], KeyspaceEvent::FIELDS_PERSIST)
+            }
             ExpiryChange::Remove => log(&[b"HDEL", key], KeyspaceEvent::FIELDS_TOO_LATE),
         }
     }
@@ -87,11 +89,19 @@ pub(super) fn hpexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
     expire(context, args, reply, ExpiryFormat::Millis, "hpexpire")
 }
 
-pub(super) fn hexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hexpireat(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     expire(context, args, reply, ExpiryFormat::UnixSeconds, "hexpireat")
 }
 
-pub(super) fn hpexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hpexpireat(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     expire(context, args, reply, ExpiryFormat::UnixMillis, "hpexpireat")
 }
 
@@ -149,11 +159,19 @@ pub(super) fn hpttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
     reply_expiries(context, args, reply, |at, now_ms| at - now_ms)
 }
 
-pub(super) fn hexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hexpiretime(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     reply_expiries(context, args, reply, |at, _| at.saturating_add(500) / 1_000)
 }
 
-pub(super) fn hpexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn hpexpiretime(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     reply_expiries(context, args, reply, |at, _| at)
 }
 
@@ -264,9 +282,13 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
 /// Sets fields with an expiry in the past, which removes them. Subscribers get every lifecycle event.
 fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> CommandResult {
     let Some(hash) = context.find_mut::<Hash>(key)? else {
-        for event in
-            [KeyspaceEvent::NEW, KeyspaceEvent::FIELDS_SET, KeyspaceEvent::FIELD_DEADLINE, KeyspaceEvent::FIELDS_TOO_LATE, KeyspaceEvent::DELETED]
-        {
+        for event in [
+            KeyspaceEvent::NEW,
+            KeyspaceEvent::FIELDS_SET,
+            KeyspaceEvent::FIELD_DEADLINE,
+            KeyspaceEvent::FIELDS_TOO_LATE,
+            KeyspaceEvent::DELETED,
+        ] {
             context.add_event(key, event);
         }
         return Ok(());

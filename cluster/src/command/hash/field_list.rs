@@ -9,7 +9,10 @@ pub(super) const WRONG_COUNT: CommandError =
     CommandError::text("ERR numfields should be greater than 0 and match the provided number of fields");
 
 /// Parses `key FIELDS count field…`. Returns the indices of the fields.
-pub(super) fn without_options(args: &Args<'_>, wrong_count: CommandError) -> Result<Range<usize>, CommandError> {
+pub(super) fn without_options(
+    args: &Args<'_>,
+    wrong_count: CommandError,
+) -> Result<Range<usize>, CommandError> {
     if usize::try_from(args.int(3)?) != Ok(args.len() - 4) {
         return Err(wrong_count);
     }

@@ -7,7 +7,9 @@
 mod expire;
 mod field_list;
 
-use super::collection::{Sample, ScanOptions, cursor, random_index, check_capacity, empty_scan_reply, scan_reply};
+use super::collection::{
+    Sample, ScanOptions, check_capacity, cursor, empty_scan_reply, random_index, scan_reply,
+};
 use super::flag::{DENY_OOM, FAST, READ, WRITE};
 use super::long_double::LongDouble;
 use super::spec::ONE_KEY;

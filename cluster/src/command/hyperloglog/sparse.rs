@@ -57,7 +57,10 @@ pub(super) fn put(out: &mut Vec<u8>, rank: u8, registers: usize) {
 }
 
 /// Visits each run with its first register. Fails unless the runs cover all registers exactly.
-pub(super) fn for_each_run(value: &[u8], mut each: impl FnMut(usize, RegisterRun)) -> Result<(), CommandError> {
+pub(super) fn for_each_run(
+    value: &[u8],
+    mut each: impl FnMut(usize, RegisterRun),
+) -> Result<(), CommandError> {
     let (mut at, mut first) = (HEADER_BYTES, 0);
     while let Some(run) = run_at(value, at) {
         if first + run.registers > REGISTERS {

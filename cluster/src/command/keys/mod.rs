@@ -10,17 +10,17 @@ pub mod basic;
 pub mod databases;
 pub mod expire;
 pub mod flush;
-pub mod transfer;
 pub mod object;
 pub mod scan;
 pub mod sort;
+pub mod transfer;
 
 use super::flag::{
     ASKING, DENY_OOM, FAST, KEY_PATTERNS, MOVABLE_KEYS, NO_MULTI, READ, SURVEYS, WALKS, WHOLE, WHOLE_SLOT,
     WRITE,
 };
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Args, CommandSpec, CommandGroup, KeySpec, KeysCommand};
+use super::{Args, CommandGroup, CommandSpec, KeySpec, KeysCommand};
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };

@@ -246,6 +246,8 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 /// Never fails.
 pub fn dbsize(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let database = context.database();
-    reply.count((0..PARTITIONS).map(|index| context.partitions().partition(index).database_len(database)).sum());
+    reply.count(
+        (0..PARTITIONS).map(|index| context.partitions().partition(index).database_len(database)).sum(),
+    );
     Ok(())
 }

@@ -64,7 +64,8 @@ fn parse_options<'a>(args: &Args<'a>) -> impl Iterator<Item = SortOption<'a>> + 
 /// Finds SORT's keys: the source and the last STORE destination.
 pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     found(1);
-    let stores = parse_options(args).filter_map(|word| if let SortOption::Store(at) = word { Some(at) } else { None });
+    let stores =
+        parse_options(args).filter_map(|word| if let SortOption::Store(at) = word { Some(at) } else { None });
     stores.last().into_iter().for_each(found);
 }
 

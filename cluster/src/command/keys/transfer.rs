@@ -167,8 +167,9 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         dump::dump(&entry, &mut logged);
         (entry, Cow::Owned(dump::with_checksum(logged)))
     } else {
-        let bytes =
-            dump::verify_checksum(args.at(3)).filter(|bytes| bytes.len() <= BULK_BYTES_MAX).ok_or(BAD_ENVELOPE)?;
+        let bytes = dump::verify_checksum(args.at(3))
+            .filter(|bytes| bytes.len() <= BULK_BYTES_MAX)
+            .ok_or(BAD_ENVELOPE)?;
         (dump::restore(key, bytes, deadline, clock).map_err(|_| BAD_DATA)?, Cow::Borrowed(args.at(3)))
     };
     if deadline < now {

@@ -68,7 +68,12 @@ fn rpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     push(context, args, ListEnd::Right, reply)
 }
 
-fn push_if_exists(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut Reply<'_>) -> CommandResult {
+fn push_if_exists(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    end: ListEnd,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     if context.find::<List>(args.at(1))?.is_some() {
         return push(context, args, end, reply);
     }

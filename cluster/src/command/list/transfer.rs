@@ -75,7 +75,11 @@ pub(super) fn lmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
     Ok(())
 }
 
-pub(super) fn rpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn rpoplpush(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     if !move_one(context, (args.at(1), args.at(2)), (ListEnd::Right, ListEnd::Left), reply)? {
         reply.null();
     }
@@ -105,7 +109,11 @@ pub(super) fn blmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     move_or_block(context, args, ends, timeout_ms(args, 5)?, reply)
 }
 
-pub(super) fn brpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn brpoplpush(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     move_or_block(context, args, (ListEnd::Right, ListEnd::Left), timeout_ms(args, 3)?, reply)
 }
 

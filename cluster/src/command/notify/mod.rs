@@ -101,8 +101,8 @@ pub(crate) fn record_events(
     if let Some(first) = events::published_first(args) {
         touched.sort_by_key(|(_, key, _)| **key != *first);
     }
-    let created_first =
-        events::created_first(args).filter(|_| touched.iter().any(|(_, _, touch)| *touch == KeyEffect::Changed));
+    let created_first = events::created_first(args)
+        .filter(|_| touched.iter().any(|(_, _, touch)| *touch == KeyEffect::Changed));
     if let Some(key) = created_first {
         effects.keyspace_events.add(classes, KeyspaceEvent::NEW, key);
     }

@@ -129,7 +129,11 @@ pub(super) fn sinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     Ok(())
 }
 
-pub(super) fn sintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn sintercard(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let too_many = CommandError::text("ERR Number of keys can't be greater than number of args");
     let keys = counted_keys(args, 1, too_many)?;
     let limit = limit(args, keys.end)?;
@@ -163,19 +167,31 @@ pub(super) fn sdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
     Ok(())
 }
 
-pub(super) fn sinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn sinterstore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let members = collect_set(&intersection(context, args, 2..args.len(), usize::MAX)?);
     store(context, args.at(1), members, reply);
     Ok(())
 }
 
-pub(super) fn sunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn sunionstore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let members = union(context, args, 2..args.len())?;
     store(context, args.at(1), members, reply);
     Ok(())
 }
 
-pub(super) fn sdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn sdiffstore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let members = difference(context, args, 2..args.len())?;
     store(context, args.at(1), members, reply);
     Ok(())

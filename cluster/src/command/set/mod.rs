@@ -5,7 +5,8 @@
 pub(super) mod algebra;
 
 use super::collection::{
-    MUST_BE_POSITIVE, Sample, ScanOptions, cursor, non_negative, random_index, check_capacity, empty_scan_reply, scan_reply,
+    MUST_BE_POSITIVE, Sample, ScanOptions, check_capacity, cursor, empty_scan_reply, non_negative,
+    random_index, scan_reply,
 };
 use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};

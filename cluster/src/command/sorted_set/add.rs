@@ -74,7 +74,11 @@ impl Options {
     }
 }
 
-pub(in crate::command) fn zadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(in crate::command) fn zadd(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let (options, first) = Options::parse(args)?;
     if options.increment {
         let score = increment_score(context, options, (args.at(1), args.float(first)?, args.at(first + 1)))?;

@@ -261,7 +261,12 @@ fn compute_and_reply(
     Ok(())
 }
 
-fn compute_and_store(context: &mut KeyContext<'_>, args: Args<'_>, operation: Operation, reply: &mut Reply<'_>) -> CommandResult {
+fn compute_and_store(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    operation: Operation,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let query = Query::parse(context, args, 2, (operation, true))?;
     let found = compute(context, args, operation, &query)?;
     store(context, args.at(1), found, reply);
@@ -280,19 +285,35 @@ pub(super) fn zdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
     compute_and_reply(context, args, Operation::Difference, reply)
 }
 
-pub(super) fn zunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zunionstore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     compute_and_store(context, args, Operation::Union, reply)
 }
 
-pub(super) fn zinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zinterstore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     compute_and_store(context, args, Operation::Intersection, reply)
 }
 
-pub(super) fn zdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zdiffstore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     compute_and_store(context, args, Operation::Difference, reply)
 }
 
-pub(super) fn zintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zintercard(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let keys = input_keys(context, args, 1)?;
     let limit = limit(args, keys.end)?;
     let query = Query { keys, weights: None, aggregate: Aggregate::Sum, with_scores: false };

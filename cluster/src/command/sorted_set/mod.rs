@@ -12,7 +12,7 @@ mod algebra;
 mod pop;
 pub(super) mod range;
 
-use super::collection::{Sample, ScanOptions, cursor, random_index, empty_scan_reply, scan_reply};
+use super::collection::{Sample, ScanOptions, cursor, empty_scan_reply, random_index, scan_reply};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
 use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};

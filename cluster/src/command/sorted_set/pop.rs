@@ -75,7 +75,12 @@ fn pop_members(
     Ok(())
 }
 
-fn pop(context: &mut KeyContext<'_>, args: Args<'_>, extreme: PopEnd, reply: &mut Reply<'_>) -> CommandResult {
+fn pop(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    extreme: PopEnd,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     if args.len() > 3 {
         return Err(CommandError::Syntax);
     }

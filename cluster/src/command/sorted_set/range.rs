@@ -85,7 +85,8 @@ impl<'a> Query<'a> {
                 "ERR syntax error, WITHSCORES not supported in combination with BYLEX",
             ));
         }
-        let (low, high) = if reverse && by != RangeKind::Rank { (first + 1, first) } else { (first, first + 1) };
+        let (low, high) =
+            if reverse && by != RangeKind::Rank { (first + 1, first) } else { (first, first + 1) };
         let bounds = match by {
             RangeKind::Rank => Bounds::Rank(args.int(low)?, args.int(high)?),
             RangeKind::Score => Bounds::Score(score_range(args.at(low), args.at(high))?),
@@ -133,7 +134,12 @@ fn lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, CommandEr
     Ok(LexRange { min, max })
 }
 
-fn reply_range(context: &mut KeyContext<'_>, key: &[u8], query: Query<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn reply_range(
+    context: &mut KeyContext<'_>,
+    key: &[u8],
+    query: Query<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let Some(set) = context.find::<SortedSet>(key)? else {
         reply.array(0);
         return Ok(());
@@ -152,27 +158,76 @@ pub(super) fn zrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     reply_range(context, args.at(1), Query::parse(args, 2, (None, None), false)?, reply)
 }
 
-pub(super) fn zrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Rank), Some(true)), false)?, reply)
+pub(super) fn zrevrange(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
+    reply_range(
+        context,
+        args.at(1),
+        Query::parse(args, 2, (Some(RangeKind::Rank), Some(true)), false)?,
+        reply,
+    )
 }
 
-pub(super) fn zrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Score), Some(false)), false)?, reply)
+pub(super) fn zrangebyscore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
+    reply_range(
+        context,
+        args.at(1),
+        Query::parse(args, 2, (Some(RangeKind::Score), Some(false)), false)?,
+        reply,
+    )
 }
 
-pub(super) fn zrevrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Score), Some(true)), false)?, reply)
+pub(super) fn zrevrangebyscore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
+    reply_range(
+        context,
+        args.at(1),
+        Query::parse(args, 2, (Some(RangeKind::Score), Some(true)), false)?,
+        reply,
+    )
 }
 
-pub(super) fn zrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Member), Some(false)), false)?, reply)
+pub(super) fn zrangebylex(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
+    reply_range(
+        context,
+        args.at(1),
+        Query::parse(args, 2, (Some(RangeKind::Member), Some(false)), false)?,
+        reply,
+    )
 }
 
-pub(super) fn zrevrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
-    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Member), Some(true)), false)?, reply)
+pub(super) fn zrevrangebylex(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
+    reply_range(
+        context,
+        args.at(1),
+        Query::parse(args, 2, (Some(RangeKind::Member), Some(true)), false)?,
+        reply,
+    )
 }
 
-pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zrangestore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let query = Query::parse(args, 3, (None, None), true)?;
     let mut found = SortedSet::new();
     context.count_lookups(true);
@@ -201,7 +256,12 @@ pub(in crate::command) fn store(
     }
 }
 
-fn count(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn count(
+    context: &mut KeyContext<'_>,
+    key: &[u8],
+    bounds: Bounds<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let set: Option<&SortedSet> = context.find(key)?;
     reply.count(set.map_or(0, |set| bounds.ranks(set, false).len()));
     Ok(())
@@ -211,11 +271,20 @@ pub(super) fn zcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     count(context, args.at(1), Bounds::Score(score_range(args.at(2), args.at(3))?), reply)
 }
 
-pub(super) fn zlexcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zlexcount(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     count(context, args.at(1), Bounds::Member(lex_range(args.at(2), args.at(3))?), reply)
 }
 
-fn remove(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn remove(
+    context: &mut KeyContext<'_>,
+    key: &[u8],
+    bounds: Bounds<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let removed = match context.find_mut::<SortedSet>(key)? {
         Some(set) => set.remove_ranks(bounds.ranks(set, false)),
         None => 0,
@@ -227,14 +296,26 @@ fn remove(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &
     Ok(())
 }
 
-pub(super) fn zremrangebyrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zremrangebyrank(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     remove(context, args.at(1), Bounds::Rank(args.int(2)?, args.int(3)?), reply)
 }
 
-pub(super) fn zremrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zremrangebyscore(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     remove(context, args.at(1), Bounds::Score(score_range(args.at(2), args.at(3))?), reply)
 }
 
-pub(super) fn zremrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn zremrangebylex(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     remove(context, args.at(1), Bounds::Member(lex_range(args.at(2), args.at(3))?), reply)
 }

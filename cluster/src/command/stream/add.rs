@@ -2,12 +2,12 @@
 //!
 //! `*`, `~` and the clock are resolved before logging, to the new entry's ID and the length after trimming.
 
-use super::{CommandResult, INVALID_ID, reply_id, id};
+use super::{CommandResult, INVALID_ID, id, reply_id};
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::id::parse_decimal;
-use crate::keyspace::value::stream::{TrimStrategy, StreamId};
+use crate::keyspace::value::stream::{StreamId, TrimStrategy};
 use shared::limits::{STREAM_BLOCK_ENTRIES_MAX, STREAM_ENTRY_BYTES_MAX};
 
 /// Maximum entries removed by an approximate trim without LIMIT: 100 blocks, as in Redis.

@@ -2,7 +2,7 @@
 
 use super::delivery::Delivery;
 use super::read::interval;
-use super::{CommandResult, reply_entries, reply_id, find_group, id};
+use super::{CommandResult, find_group, id, reply_entries, reply_id};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
@@ -115,7 +115,11 @@ pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     delivery.commit(context)
 }
 
-pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xautoclaim(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let idle_ms = idle_ms(args, "XAUTOCLAIM")?;
     let (start, _) = interval(args.at(5), b"+")?;
     let (most, only_ids) = autoclaim_options(args)?;

@@ -124,7 +124,11 @@ fn log(context: &mut KeyContext<'_>, names: &[&[u8]], texts: &[String]) {
 }
 
 /// Applies a delivery from the log.
-pub(super) fn xdelivered(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xdelivered(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let number = |at: usize| args.get(at).and_then(parse_decimal).ok_or(CommandError::NotAnInteger);
     let entries = (HEAD_WORDS..args.len()).step_by(2).map(|at| Ok((id(args, at, 0)?, number(at + 1)?)));
     let delivery = Delivery {

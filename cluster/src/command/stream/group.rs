@@ -2,7 +2,7 @@
 
 use super::delivery::Delivery;
 use super::read::bound;
-use super::{CommandResult, reply_help, id, no_group, wrong_options};
+use super::{CommandResult, id, no_group, reply_help, wrong_options};
 use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
@@ -67,7 +67,10 @@ fn options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), Command
 }
 
 /// Returns the request's stream, provided it has the group.
-fn stream_with_group<'c>(context: &'c mut KeyContext<'_>, args: Args<'_>) -> Result<&'c mut Stream, CommandError> {
+fn stream_with_group<'c>(
+    context: &'c mut KeyContext<'_>,
+    args: Args<'_>,
+) -> Result<&'c mut Stream, CommandError> {
     let stream = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?;
     if stream.groups().contains_key(args.at(3)) { Ok(stream) } else { Err(no_group(args.at(2), args.at(3))) }
 }
@@ -89,7 +92,8 @@ fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         return Err(wrong_options("XGROUP", args));
     }
     let after = if args.at(4) == b"$" { last_id.unwrap_or(StreamId::MIN) } else { id(args, 4, 0)? };
-    if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), ConsumerGroup::new(after, entries_read)) {
+    if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), ConsumerGroup::new(after, entries_read))
+    {
         return Err(CommandError::text("BUSYGROUP Consumer Group name already exists"));
     }
     if last_id.is_none() {

@@ -1,11 +1,11 @@
 //! XINFO.
 
 use super::{
-    CommandResult, reply_entries, reply_entry, reply_help, reply_id, reply_number, no_group, wrong_options,
+    CommandResult, no_group, reply_entries, reply_entry, reply_help, reply_id, reply_number, wrong_options,
 };
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::{StreamEntry, ConsumerGroup, StreamId};
+use crate::keyspace::value::stream::{ConsumerGroup, StreamEntry, StreamId};
 
 /// Default COUNT for XINFO STREAM FULL.
 const FULL_ENTRIES: usize = 10;
@@ -67,7 +67,10 @@ fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
             reply_entries(stream.range(StreamId::MIN, StreamId::MAX).take(count), reply);
             reply.bulk(b"groups");
             reply.array(stream.groups().len());
-            stream.groups().iter().for_each(|(name, group)| reply_full_group(stream, (name, group), count, reply));
+            stream
+                .groups()
+                .iter()
+                .for_each(|(name, group)| reply_full_group(stream, (name, group), count, reply));
         }
         None => {
             reply.bulk(b"groups");
@@ -131,7 +134,12 @@ fn consumers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 /// Replies with a group in XINFO STREAM FULL format. Each pending list is limited to `most` entries.
-fn reply_full_group(stream: &Stream, (name, group): (&[u8], &ConsumerGroup), most: usize, reply: &mut Reply<'_>) {
+fn reply_full_group(
+    stream: &Stream,
+    (name, group): (&[u8], &ConsumerGroup),
+    most: usize,
+    reply: &mut Reply<'_>,
+) {
     let begin_pending = |count: usize, reply: &mut Reply<'_>| {
         reply.bulk(b"pel-count");
         reply.count(count);

@@ -4,7 +4,7 @@
 //!
 //! - [`add`]: XADD and XTRIM.
 //! - [`read`]: XRANGE, XREVRANGE and XREAD.
-//! - [`info`]: XINFO.
+//! - [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the logged results of reads and claims.
 //! - Consumer groups. [`group`]: XGROUP. [`read_group`]: XREADGROUP. [`pending`]: XACK and XPENDING.
 //!   [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the results of reads and claims, as the log gets them.
 

@@ -1,7 +1,7 @@
 //! XACK and XPENDING: delivered but unacknowledged entries.
 
 use super::read::interval;
-use super::{CommandResult, reply_id, reply_number, find_group, id};
+use super::{CommandResult, find_group, id, reply_id, reply_number};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, PendingEntry, StreamId};

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use super::{CommandResult, INVALID_ID, reply_entries, id};
-use crate::command::{Args, CommandError, KeyContext, Reply, OwnedRequest};
+use super::{CommandResult, INVALID_ID, id, reply_entries};
+use crate::command::{Args, CommandError, KeyContext, OwnedRequest, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
@@ -30,7 +30,12 @@ pub(super) fn interval(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId),
     Ok((start, end))
 }
 
-fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> CommandResult {
+fn range(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reverse: bool,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let (low, high) = if reverse { (3, 2) } else { (2, 3) };
     let (start, end) = interval(args.at(low), args.at(high))?;
     let mut count = None;
@@ -59,7 +64,11 @@ pub(super) fn xrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     range(context, args, false, reply)
 }
 
-pub(super) fn xrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xrevrange(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     range(context, args, true, reply)
 }
 
@@ -223,7 +232,13 @@ pub(super) fn reply_stream_key(key: &[u8], reply: &mut Reply<'_>) {
 
 /// Blocks for new entries. Each `$` is replaced with a concrete ID, because it means the last ID when the
 /// command arrived.
-fn wait(context: &mut KeyContext<'_>, args: Args<'_>, query: &StreamReadQuery, ids: &[StreamId], timeout: Option<u64>) {
+fn wait(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    query: &StreamReadQuery,
+    ids: &[StreamId],
+    timeout: Option<u64>,
+) {
     let ids: Vec<String> = ids.iter().map(StreamId::to_string).collect();
     let words: Vec<&[u8]> =
         args.from(0).take(query.first + query.streams).chain(ids.iter().map(String::as_bytes)).collect();

@@ -3,8 +3,8 @@
 use std::ops::Bound;
 
 use super::delivery::Delivery;
-use super::read::{StreamReadQuery, reply_stream_key, begin_streams_reply};
-use super::{CommandResult, reply_entries, reply_entry, reply_id, find_group, id};
+use super::read::{StreamReadQuery, begin_streams_reply, reply_stream_key};
+use super::{CommandResult, find_group, id, reply_entries, reply_entry, reply_id};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
@@ -36,7 +36,11 @@ impl ReadMode {
     }
 }
 
-pub(super) fn xreadgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn xreadgroup(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let query = StreamReadQuery::parse(args, true)?;
     let at = query.group.ok_or(CommandError::text("ERR Missing GROUP option for XREADGROUP"))?;
     let (name, consumer, now_ms) = (args.at(at), args.at(at + 1), context.now_ms());
@@ -54,7 +58,9 @@ pub(super) fn xreadgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
         let mut delivery = Delivery::new([key, name, consumer], group, now_ms);
         let ids = match wanted {
             ReadMode::New => deliver_new(stream, group, &query, &mut delivery),
-            ReadMode::History(after) => redeliver_pending(stream, group, (consumer, after), query.max_entries(), &mut delivery),
+            ReadMode::History(after) => {
+                redeliver_pending(stream, group, (consumer, after), query.max_entries(), &mut delivery)
+            }
         };
         delivery.commit(context)?;
         if wanted != ReadMode::New || !ids.is_empty() {
@@ -85,7 +91,12 @@ pub(super) fn xreadgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
 }
 
 /// Delivers entries that the group has not read. Returns their IDs.
-fn deliver_new(stream: &Stream, group: &ConsumerGroup, query: &StreamReadQuery, delivery: &mut Delivery<'_>) -> Vec<StreamId> {
+fn deliver_new(
+    stream: &Stream,
+    group: &ConsumerGroup,
+    query: &StreamReadQuery,
+    delivery: &mut Delivery<'_>,
+) -> Vec<StreamId> {
     let entries = group.last_id.next().into_iter().flat_map(|start| stream.range(start, StreamId::MAX));
     let ids: Vec<StreamId> = entries.take(query.max_entries()).map(|entry| entry.id).collect();
     if let Some(last) = ids.last() {

@@ -128,7 +128,11 @@ pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         2 => Some(0..value.len() * 8),
         3..=5 => {
             let (start, end) = (args.int(2)?, if args.len() > 3 { args.int(3)? } else { -1 });
-            if is_backwards(start, end) { None } else { bit_range(start, end, by_bit(&args, 4)?, value.len()) }
+            if is_backwards(start, end) {
+                None
+            } else {
+                bit_range(start, end, by_bit(&args, 4)?, value.len())
+            }
         }
         _ => return Err(CommandError::Syntax),
     };

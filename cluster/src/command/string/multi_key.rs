@@ -64,7 +64,9 @@ pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let mut options = ExpiryOptions::default();
     options.add(&args, end..args.len(), &["nx", "xx", "keepttl"])?;
     let deadline = match options.expiry {
-        Some(Expiry::Time(form, at)) => KeyExpiry::At(form.parse_positive(&args, at, context.now_ms(), "msetex")?),
+        Some(Expiry::Time(form, at)) => {
+            KeyExpiry::At(form.parse_positive(&args, at, context.now_ms(), "msetex")?)
+        }
         Some(Expiry::Keep) => KeyExpiry::Keep,
         Some(Expiry::Persist) | None => KeyExpiry::At(NEVER),
     };

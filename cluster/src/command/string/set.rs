@@ -87,7 +87,12 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         }
         return Ok(());
     }
-    store(context, key, value, if options.keep { KeyExpiry::Keep } else { KeyExpiry::At(at.unwrap_or(NEVER)) });
+    store(
+        context,
+        key,
+        value,
+        if options.keep { KeyExpiry::Keep } else { KeyExpiry::At(at.unwrap_or(NEVER)) },
+    );
     if !options.get {
         reply.ok();
     }

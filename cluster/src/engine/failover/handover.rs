@@ -110,7 +110,11 @@ impl Engine {
         if mode == FailoverMode::HandOver && !self.is_majority_reachable() {
             return Err(FailoverError::NoMajority);
         }
-        let step = if mode == FailoverMode::HandOver { HandoverPhase::Asks(primary.id) } else { HandoverPhase::Forced };
+        let step = if mode == FailoverMode::HandOver {
+            HandoverPhase::Asks(primary.id)
+        } else {
+            HandoverPhase::Forced
+        };
         self.failover.candidacy = None;
         self.failover.candidate_at = None;
         self.failover.manual = Some(ManualFailover {
@@ -183,7 +187,8 @@ impl Engine {
             self.topology.primary_state.as_ref().filter(|state| state.resigned).map(|state| state.term)
         {
             // The replica may have missed the first reply.
-            if self.failover.handing.is_some_and(|(to, _)| to == sender) && self.is_replica_caught_up(sender) {
+            if self.failover.handing.is_some_and(|(to, _)| to == sender) && self.is_replica_caught_up(sender)
+            {
                 self.send_to(sender, Message::Resigned(term));
             }
             return;

@@ -49,7 +49,11 @@ impl Promise {
 impl Engine {
     /// Lease duration to request in pings, in milliseconds.
     pub(crate) fn requested_lease_ms(&self) -> u64 {
-        if self.topology.me().is_voter() && self.is_active_primary() { self.settings.node_timeout_ms } else { 0 }
+        if self.topology.me().is_voter() && self.is_active_primary() {
+            self.settings.node_timeout_ms
+        } else {
+            0
+        }
     }
 
     /// Renews the lease before it expires.
@@ -108,7 +112,8 @@ impl Engine {
         let mut promised: Vec<(NodeId, &LeaseGrant)> =
             self.voters().into_iter().filter_map(|voter| Some((voter, lease.get(&voter)?))).collect();
         promised.sort_by_key(|(_, promised)| std::cmp::Reverse(promised.until));
-        let counted = self.compatible_voters(promised.iter().map(|(voter, promised)| (*voter, &promised.terms)));
+        let counted =
+            self.compatible_voters(promised.iter().map(|(voter, promised)| (*voter, &promised.terms)));
         Some(counted.get(needed - 1).map(|voter| lease[voter].until).unwrap_or_default())
     }
 

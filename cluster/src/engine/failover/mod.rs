@@ -40,7 +40,7 @@ use shared::node_id::NodeId;
 
 use self::candidate::Candidacy;
 use self::handover::ManualFailover;
-use self::lease::{Promise, LeaseGrant};
+use self::lease::{LeaseGrant, Promise};
 use super::Engine;
 use super::message::InSyncAck;
 use crate::topology::{CopyId, Moment, ShardId};

@@ -7,7 +7,7 @@ use shared::limits::IN_SYNC_COPIES_MAX;
 use shared::node_id::NodeId;
 
 use super::ConnectedReplica;
-use crate::engine::message::{Message, InSyncAck};
+use crate::engine::message::{InSyncAck, Message};
 use crate::engine::{Effect, Engine};
 use crate::topology::{CopyId, InSyncSet, Moment, PrimaryState, ShardId};
 

@@ -29,7 +29,10 @@ impl Engine {
     }
 
     /// The voters whose replies can be counted together. Each reply carries the terms its voter knew.
-    pub(super) fn compatible_voters<'t>(&self, answers: impl Iterator<Item = (NodeId, &'t Terms)>) -> Vec<NodeId> {
+    pub(super) fn compatible_voters<'t>(
+        &self,
+        answers: impl Iterator<Item = (NodeId, &'t Terms)>,
+    ) -> Vec<NodeId> {
         let mut counted: Vec<(&Member, &Terms)> = Vec::new();
         let is_over =
             |terms: &Terms, voter: &Member| terms.get(&voter.shard).is_some_and(|term| *term > voter.term);

@@ -22,7 +22,9 @@ impl Engine {
     pub fn announce_stop(&mut self) -> bool {
         let me = self.topology.me();
         if me.primary.is_some() {
-            self.peers_where(Member::has_joined).into_iter().for_each(|id| self.send_to(id, Message::Stopping));
+            self.peers_where(Member::has_joined)
+                .into_iter()
+                .for_each(|id| self.send_to(id, Message::Stopping));
             return false;
         }
         let in_sync = |replica: &Member| {
@@ -31,7 +33,8 @@ impl Engine {
         };
         let replicas = self.topology.replicas(me.id).filter(|it| it.is_linked() && it.priority > 0);
         let best = replicas.max_by_key(|it| (in_sync(it), Reverse(it.priority), it.offset));
-        let Some(best) = best.filter(|_| me.is_voter() && self.is_majority_reachable()).map(|it| it.id) else {
+        let Some(best) = best.filter(|_| me.is_voter() && self.is_majority_reachable()).map(|it| it.id)
+        else {
             return false;
         };
         if self.failover.handing.is_none() {

@@ -4,7 +4,7 @@ use shared::epoch::Epoch;
 use shared::node_id::NodeId;
 
 use crate::engine::{Effect, Engine};
-use crate::topology::{Member, SlotMoves, ShardId};
+use crate::topology::{Member, ShardId, SlotMoves};
 
 impl Engine {
     /// The term of a shard's latest known primary.

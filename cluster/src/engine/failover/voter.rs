@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use shared::node_id::NodeId;
 
 use crate::engine::Engine;
-use crate::engine::message::{Message, InSyncAck, Vote, VoteRequest};
+use crate::engine::message::{InSyncAck, Message, Vote, VoteRequest};
 use crate::topology::{CopyId, Health, InSyncSet, Moment, Shard, ShardId};
 
 impl Engine {
@@ -127,9 +127,7 @@ impl Engine {
         if now < self.failover.old_promises_until
             && request.resigned.is_none_or(|term| term < shard.min_term())
         {
-            return Err(
-                "this node was just elected and its predecessor may have an outstanding promise",
-            );
+            return Err("this node was just elected and its predecessor may have an outstanding promise");
         }
         let copy = CopyId { node: candidate, store: request.store };
         if !shard.recorded.as_ref().is_some_and(|recorded| recorded.copies.contains(&copy)) {

@@ -24,7 +24,7 @@ use crate::engine::admin::ClusterAdminError;
 use crate::engine::message::{Claim, ClaimRequest, Message};
 use crate::engine::{Effect, Engine};
 use crate::keyspace::SlotKeys;
-use crate::topology::{ShardId, TransferRole, Transfer, TransferId};
+use crate::topology::{ShardId, Transfer, TransferId, TransferRole};
 
 /// Number of ticks for which a claim is expected on a slot with keys in transit.
 const LEAVING_TICKS: u8 = 4;
@@ -59,7 +59,9 @@ impl Engine {
     /// Rejects a claim on a slot that its owner has not released.
     pub(super) fn check_can_claim(&self, id: TransferId) -> Result<(), ClusterAdminError> {
         match self.claim_request_target(id) {
-            Some((_, slot)) if !self.transfers.allowed.contains(&id) => Err(ClusterAdminError::NotLetGo(slot.number())),
+            Some((_, slot)) if !self.transfers.allowed.contains(&id) => {
+                Err(ClusterAdminError::NotLetGo(slot.number()))
+            }
             _ => Ok(()),
         }
     }
@@ -78,7 +80,8 @@ impl Engine {
     /// may return with its data. `None` if an administrator has locally unassigned the slot from that shard,
     /// or forgotten all its nodes.
     fn claim_request_target(&self, id: TransferId) -> Option<(ShardId, Slot)> {
-        let transfer = self.topology.transfers.get(&id).filter(|transfer| transfer.side == TransferRole::Claiming)?;
+        let transfer =
+            self.topology.transfers.get(&id).filter(|transfer| transfer.side == TransferRole::Claiming)?;
         let slot = transfer.slots.iter().next()?;
         let mine = self.topology.me().shard;
         let is_mine = self.topology.owner(slot).is_some_and(|owner| owner.shard == mine);

@@ -25,7 +25,7 @@ use shared::slot_set::SlotSet;
 use crate::engine::admin::ClusterAdminError;
 use crate::engine::message::{Claim, Message, TransferQuery};
 use crate::engine::{Effect, Engine};
-use crate::topology::{Address, Member, Moment, SlotMoves, TransferRole, Transfer, TransferId, Transfers};
+use crate::topology::{Address, Member, Moment, SlotMoves, Transfer, TransferId, TransferRole, Transfers};
 
 /// Interval between transfer queries, in milliseconds.
 const ASK_EVERY_MS: u64 = 200;
@@ -104,7 +104,12 @@ impl Engine {
     ///
     /// # Errors
     /// The transfer is temporarily or permanently impossible.
-    pub fn check_can_accept(&self, id: TransferId, from: NodeId, slots: &SlotSet) -> Result<(), ClusterAdminError> {
+    pub fn check_can_accept(
+        &self,
+        id: TransferId,
+        from: NodeId,
+        slots: &SlotSet,
+    ) -> Result<(), ClusterAdminError> {
         if !self.may_serve() {
             return Err(ClusterAdminError::NotPrimary);
         }
@@ -133,9 +138,15 @@ impl Engine {
     ///
     /// # Errors
     /// Same as [`Engine::check_can_hand_off`].
-    pub fn hand_off_slots(&mut self, id: TransferId, slots: SlotSet, to: NodeId) -> Result<Epoch, ClusterAdminError> {
+    pub fn hand_off_slots(
+        &mut self,
+        id: TransferId,
+        slots: SlotSet,
+        to: NodeId,
+    ) -> Result<Epoch, ClusterAdminError> {
         self.check_can_hand_off(&slots, to)?;
-        let shard = self.topology.member(to).map(|member| member.shard).ok_or(ClusterAdminError::TransferOver)?;
+        let shard =
+            self.topology.member(to).map(|member| member.shard).ok_or(ClusterAdminError::TransferOver)?;
         let epoch = self.take_new_epoch();
         self.topology.transfers.insert(id, Transfer { side: TransferRole::Giving, shard, epoch, slots });
         self.transfers.driven.insert(id);
@@ -154,7 +165,8 @@ impl Engine {
         given: Epoch,
     ) -> Result<(), ClusterAdminError> {
         self.check_can_accept(id, from, &slots)?;
-        let shard = self.topology.member(from).map(|member| member.shard).ok_or(ClusterAdminError::TransferOver)?;
+        let shard =
+            self.topology.member(from).map(|member| member.shard).ok_or(ClusterAdminError::TransferOver)?;
         self.topology.current_epoch = self.topology.current_epoch.max(Epoch(given.0.min(EPOCH_MAX)));
         let epoch = self.take_new_epoch();
         self.topology.transfers.insert(id, Transfer { side: TransferRole::Taking, shard, epoch, slots });
@@ -187,9 +199,15 @@ impl Engine {
         if !self.may_serve() {
             return Err(ClusterAdminError::NotPrimary);
         }
-        let taking = |transfer: &&Transfer| matches!(transfer.side, TransferRole::Taking | TransferRole::Claiming);
-        let transfer =
-            self.topology.transfers.get(&id).filter(taking).cloned().ok_or(ClusterAdminError::TransferOver)?;
+        let taking =
+            |transfer: &&Transfer| matches!(transfer.side, TransferRole::Taking | TransferRole::Claiming);
+        let transfer = self
+            .topology
+            .transfers
+            .get(&id)
+            .filter(taking)
+            .cloned()
+            .ok_or(ClusterAdminError::TransferOver)?;
         if transfer.side == TransferRole::Claiming {
             self.check_can_claim(id)?;
         }
@@ -262,7 +280,8 @@ impl Engine {
     /// Accepted transfers that have no task and must still be completed.
     pub fn unfinished_transfers(&self) -> Vec<TransferId> {
         let alone = |(id, transfer): &(&TransferId, &Transfer)| {
-            matches!(transfer.side, TransferRole::Taking | TransferRole::Claiming) && !self.transfers.driven.contains(id)
+            matches!(transfer.side, TransferRole::Taking | TransferRole::Claiming)
+                && !self.transfers.driven.contains(id)
         };
         if !self.may_serve() {
             return Vec::new();

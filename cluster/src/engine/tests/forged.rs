@@ -14,8 +14,8 @@ use shared::slot_set::SlotSet;
 
 use super::network::Network;
 use crate::engine::{
-    Claim, ClaimRequest, EngineEvent, Heartbeat, LinkId, Message, InSyncAck, Rumor, RumoredHealth, TransferQuery,
-    Vote, VoteRequest,
+    Claim, ClaimRequest, EngineEvent, Heartbeat, InSyncAck, LinkId, Message, Rumor, RumoredHealth,
+    TransferQuery, Vote, VoteRequest,
 };
 use crate::topology::describe::WallClock;
 use crate::topology::{Address, CopyId, InSyncSet, RunId, Shard, ShardId, Terms, TransferId, nodes_conf};
@@ -135,7 +135,9 @@ impl MessageForger {
             }),
             8 => Message::Handover,
             9 => Message::Resigned(self.epoch()),
-            10 => Message::TransferQuery(TransferQuery { id: TransferId(self.node_id()), slots: self.slots() }),
+            10 => {
+                Message::TransferQuery(TransferQuery { id: TransferId(self.node_id()), slots: self.slots() })
+            }
             11 => Message::TransferRefused(TransferId(self.node_id())),
             12 => {
                 let slot = Slot::new(self.rng.below(16_384) as u16).unwrap();

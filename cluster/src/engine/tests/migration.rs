@@ -187,7 +187,10 @@ fn released_slot_rejects_other_changes() {
     });
     // A crash has restored keys.
     network.execute(0, |engine, _, _| {
-        assert_eq!(engine.set_slot_node(slot, to, SlotKeys::Present), Err(ClusterAdminError::HoldsKeys(slot.number())));
+        assert_eq!(
+            engine.set_slot_node(slot, to, SlotKeys::Present),
+            Err(ClusterAdminError::HoldsKeys(slot.number()))
+        );
         assert_eq!((engine.set_slot_stable(slot), engine.migrate_slot(slot, to)), (Ok(()), Ok(())));
         engine.set_slot_node(slot, to, SlotKeys::None).unwrap();
     });
@@ -313,12 +316,18 @@ fn invalid_slot_commands_change_nothing() {
     network.execute(0, |engine, _, _| {
         let number = slot.number();
         assert_eq!(engine.import_slot(slot, peer), Err(ClusterAdminError::AlreadyOwner(number)));
-        assert_eq!(engine.migrate_slot(slot, stranger), Err(ClusterAdminError::Stranger(stranger.to_string())));
+        assert_eq!(
+            engine.migrate_slot(slot, stranger),
+            Err(ClusterAdminError::Stranger(stranger.to_string()))
+        );
         assert_eq!(
             engine.set_slot_node(slot, stranger, SlotKeys::None),
             Err(ClusterAdminError::UnknownNode(stranger.to_string()))
         );
-        assert_eq!(engine.set_slot_node(slot, peer, SlotKeys::Present), Err(ClusterAdminError::HoldsKeys(number)));
+        assert_eq!(
+            engine.set_slot_node(slot, peer, SlotKeys::Present),
+            Err(ClusterAdminError::HoldsKeys(number))
+        );
         assert_eq!(engine.topology().owner(slot).unwrap().id, me);
     });
     network.execute(1, |engine, _, _| {
@@ -375,6 +384,9 @@ fn replica_cannot_own_or_receive_slots() {
     for engine in &mut network.engines[..2] {
         assert_eq!(engine.topology().member(replica).unwrap().primary, Some(primary));
         assert!(engine.topology().member(replica).unwrap().slots().is_empty());
-        assert_eq!(engine.set_slot_node(slot, replica, SlotKeys::None), Err(ClusterAdminError::TargetIsReplica));
+        assert_eq!(
+            engine.set_slot_node(slot, replica, SlotKeys::None),
+            Err(ClusterAdminError::TargetIsReplica)
+        );
     }
 }

@@ -1,10 +1,10 @@
 //! Engine tests on a simulated network, with no sockets or clocks. Each run is reproducible from its seed.
 
 mod convergence;
+mod discovery;
 mod duplicate_id;
 mod failure_detection;
 mod forged;
-mod discovery;
 mod migration;
 pub(crate) mod network;
 mod ownership;

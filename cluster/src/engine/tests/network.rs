@@ -12,7 +12,7 @@ use shared::slot_set::SlotSet;
 use super::traffic::Traffic;
 use crate::engine::engine::TICK_MS;
 use crate::engine::failover::LogStatus;
-use crate::engine::{Effect, Engine, EngineEvent, LinkId, Message, EngineSettings};
+use crate::engine::{Effect, Engine, EngineEvent, EngineSettings, LinkId, Message};
 use crate::topology::{Address, Health, Member, Moment, RunId, Topology};
 
 pub(crate) const TIMEOUT_MS: u64 = 1_000;
@@ -291,7 +291,10 @@ impl Network {
             Delivery::Message { link, remote, sender, message } => {
                 if self.ends.contains_key(&(node, link)) && !self.silent[node] {
                     let (local, remote) = (ip(node), ip(remote));
-                    self.dispatch(node, EngineEvent::Received { link, local, remote, sender, message: *message });
+                    self.dispatch(
+                        node,
+                        EngineEvent::Received { link, local, remote, sender, message: *message },
+                    );
                 }
             }
         }

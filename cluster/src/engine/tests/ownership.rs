@@ -77,7 +77,10 @@ fn rejected_admin_commands_have_no_partial_effect() {
     let taken = slots(0..10);
     assert_eq!(network.execute(0, |e, _, _| e.add_slots(&taken)), Err(ClusterAdminError::Busy(0)));
     network.execute(0, |e, _, _| e.delete_slots(&taken)).unwrap();
-    assert_eq!(network.execute(0, |e, _, _| e.delete_slots(&slots(5..20))), Err(ClusterAdminError::Unassigned(5)));
+    assert_eq!(
+        network.execute(0, |e, _, _| e.delete_slots(&slots(5..20))),
+        Err(ClusterAdminError::Unassigned(5))
+    );
     assert_eq!(network.execute(0, |e, _, _| e.add_slots(&slots(5..20))), Err(ClusterAdminError::Busy(10)));
     assert_eq!(network.engines[0].topology().unassigned(), taken);
     assert_eq!(network.execute(0, |e, _, _| e.set_config_epoch(9)), Err(ClusterAdminError::NotAlone));

@@ -68,7 +68,9 @@ impl Set {
     /// Returns true if the string is a member.
     pub fn contains(&self, member: &[u8]) -> bool {
         match &self.repr {
-            Repr::Integers(integers) => parse_canonical_integer(member).is_some_and(|number| integers.contains(number)),
+            Repr::Integers(integers) => {
+                parse_canonical_integer(member).is_some_and(|number| integers.contains(number))
+            }
             Repr::Packed(packed) => packed.find(member, 1).is_some(),
             Repr::Indexed(dense) => dense.find(member).is_some(),
         }
@@ -104,7 +106,9 @@ impl Set {
     /// Removes a member. Returns true if it was in the set.
     pub fn remove(&mut self, member: &[u8]) -> bool {
         match &mut self.repr {
-            Repr::Integers(integers) => parse_canonical_integer(member).is_some_and(|number| integers.remove(number)),
+            Repr::Integers(integers) => {
+                parse_canonical_integer(member).is_some_and(|number| integers.remove(number))
+            }
             Repr::Packed(packed) => match packed.find(member, 1) {
                 Some(at) => {
                     packed.remove(at, 1);

@@ -17,8 +17,8 @@ use super::command::connection::list;
 use super::session::Session;
 use crate::acl::acl_file::UserTable;
 use crate::acl::log::{DenialReason, DeniedAttempt};
-use crate::acl::user::{DEFAULT, AclUser};
-use crate::command::{Args, CommandError, CommandSpec, CommandGroup, OwnedRequest};
+use crate::acl::user::{AclUser, DEFAULT};
+use crate::command::{Args, CommandError, CommandGroup, CommandSpec, OwnedRequest};
 use crate::node::Node;
 use crate::node::clients::ClientInfo;
 use crate::pubsub::SubscriptionKind;
@@ -174,7 +174,8 @@ fn load_permissions(node: &Node, session: &mut Session) {
 /// Records the request a session is blocking on, so [`close_revoked`] can check it.
 pub(super) fn record_blocked_request(session: &Session, found: ResolvedCommand, args: &Args<'_>) {
     let (request, database) = (OwnedRequest::copy(args), session.database);
-    let is_allowed = move |user: &AclUser| requirements::check(user, found, &request.args(), database).is_ok();
+    let is_allowed =
+        move |user: &AclUser| requirements::check(user, found, &request.args(), database).is_ok();
     if !session.is_internal {
         *session.client.may_wait.lock() = Some(Box::new(is_allowed));
     }
@@ -203,7 +204,9 @@ pub(super) fn close_revoked(node: &Node, spared: Option<u64>) {
 fn is_revoked(users: &UserTable, client: &ClientInfo) -> bool {
     let Some(user) = users.get(&*client.user.lock()) else { return true };
     let may_listen = |scope, name: &[u8]| {
-        user.selectors().iter().any(|selector| selector.allows_channel(name, scope == SubscriptionKind::Pattern))
+        user.selectors()
+            .iter()
+            .any(|selector| selector.allows_channel(name, scope == SubscriptionKind::Pattern))
     };
     let subscriber = client.subscriber.lock().upgrade();
     let keeps_all = subscriber.is_none_or(|subscriber| subscriber.all(may_listen))

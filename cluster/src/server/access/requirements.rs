@@ -13,14 +13,16 @@ use crate::server::command::ResolvedCommand;
 use crate::server::command::metadata::{self, CommandMetadata, access};
 
 /// The commands that rules can refer to, in [`metadata::all`] order.
-pub static CATALOG: LazyLock<Catalog> =
-    LazyLock::new(|| Catalog(metadata::all().iter().map(|facts| (facts.name, &facts.categories[..])).collect()));
+pub static CATALOG: LazyLock<Catalog> = LazyLock::new(|| {
+    Catalog(metadata::all().iter().map(|facts| (facts.name, &facts.categories[..])).collect())
+});
 
 /// Catalog indices of a command and its subcommands.
 type CatalogIndices = (Option<usize>, Range<usize>);
 
 /// Lazily computed indices for each command table row. The catalog has at least as many rows.
-static PLACES: LazyLock<Vec<OnceLock<CatalogIndices>>> = LazyLock::new(|| vec![OnceLock::new(); CATALOG.0.len()]);
+static PLACES: LazyLock<Vec<OnceLock<CatalogIndices>>> =
+    LazyLock::new(|| vec![OnceLock::new(); CATALOG.0.len()]);
 
 /// The first part of a request that the user cannot access.
 #[derive(Debug)]
@@ -53,7 +55,12 @@ pub fn has_command(user: &AclUser, name: &str) -> bool {
 /// # Errors
 ///
 /// No selector allows the entire request. Returns the denial from the selector that got furthest.
-pub fn check(user: &AclUser, found: ResolvedCommand, args: &Args<'_>, database: Database) -> Result<(), Denial> {
+pub fn check(
+    user: &AclUser,
+    found: ResolvedCommand,
+    args: &Args<'_>,
+    database: Database,
+) -> Result<(), Denial> {
     if found.spec.has(flag::NO_AUTH) {
         return Ok(());
     }
@@ -73,7 +80,9 @@ pub fn check(user: &AclUser, found: ResolvedCommand, args: &Args<'_>, database: 
         }
     }
     Err(match furthest {
-        (DenialReason::Database, 0) => denial(DenialReason::Database, database.number().to_string().as_bytes()),
+        (DenialReason::Database, 0) => {
+            denial(DenialReason::Database, database.number().to_string().as_bytes())
+        }
         (denied, 0) => denial(denied, needs.facts.name.as_bytes()),
         (denied, at) => {
             let sort_option = needs.sort_patterns().find(|(index, _)| *index == at).map(|(_, option)| option);
@@ -107,8 +116,8 @@ impl AccessRequest<'_> {
             _ => None,
         };
         let has_keys = !self.facts.keys.is_empty() && !self.spec.has(flag::CHANNEL_KEYS);
-        let uses_data =
-            has_keys || ["keyspace", "read", "write"].iter().any(|name| self.facts.is_in_category(name.as_bytes()));
+        let uses_data = has_keys
+            || ["keyspace", "read", "write"].iter().any(|name| self.facts.is_in_category(name.as_bytes()));
         if uses_data && !selector.allows_database(database.number() as i64) { Some(0) } else { named }
     }
 

@@ -2,8 +2,8 @@
 
 use rustidocs_runtime::time::Instant;
 
-use super::{ResolvedCommand, Handler, SessionContext};
-use crate::command::{Args, CommandError, Reply, OwnedRequest};
+use super::{Handler, ResolvedCommand, SessionContext};
+use crate::command::{Args, CommandError, OwnedRequest, Reply};
 use crate::commit::Transaction;
 use crate::server::monitor::{self, Caller};
 use crate::server::timing;

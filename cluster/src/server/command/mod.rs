@@ -10,8 +10,8 @@
 
 pub mod cluster;
 pub mod connection;
-pub mod metadata;
 pub mod inner;
+pub mod metadata;
 pub mod migrate;
 pub mod pubsub;
 pub mod server;
@@ -22,7 +22,7 @@ pub mod transaction;
 
 pub use self::session_context::SessionContext;
 use crate::command::spec::KeysHandler;
-use crate::command::{Args, CommandError, CommandSpec, CommandGroup, KeySpec, Reply, flag};
+use crate::command::{Args, CommandError, CommandGroup, CommandSpec, KeySpec, Reply, flag};
 
 /// A handler for a connection or server command. It may run inside EXEC with partitions locked, so it must
 /// not access keys unless its spec has [`flag::NO_MULTI`].

@@ -11,7 +11,7 @@ use crate::command::flag::{CHANNEL_KEYS, FAST, LOADING, PUBSUB, STALE, WHILE_SUB
 use crate::command::spec::{ALL_KEYS, ONE_KEY};
 use crate::command::{Args, CommandError, CommandGroup, KeyContext, KeySpec, Reply};
 use crate::commit::route::{self, ClientFlags};
-use crate::pubsub::{SubscriptionKind, Subscription};
+use crate::pubsub::{Subscription, SubscriptionKind};
 
 const fn row(
     name: &'static str,
@@ -30,7 +30,15 @@ const LISTEN: u32 = WHILE_SUBSCRIBED;
 
 /// This module's commands.
 pub const COMMANDS: &[CommandEntry] = &[
-    row("subscribe", -2, LISTEN, KeySpec::None, "2.0.0", "Subscribes to channels.", Handler::Session(subscribe)),
+    row(
+        "subscribe",
+        -2,
+        LISTEN,
+        KeySpec::None,
+        "2.0.0",
+        "Subscribes to channels.",
+        Handler::Session(subscribe),
+    ),
     row(
         "unsubscribe",
         -1,
@@ -183,7 +191,13 @@ fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
     Ok(())
 }
 
-fn subscribe_generic(context: &mut SessionContext<'_>, scope: SubscriptionKind, kind: &str, args: Args<'_>, reply: &mut Reply<'_>) {
+fn subscribe_generic(
+    context: &mut SessionContext<'_>,
+    scope: SubscriptionKind,
+    kind: &str,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) {
     let session = &mut *context.session;
     let subscription = session.subscription.get_or_insert_with(|| {
         let outbox = Arc::clone(&session.client.outbox);
@@ -217,7 +231,13 @@ fn sunsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     Ok(())
 }
 
-fn unsubscribe_generic(context: &mut SessionContext<'_>, scope: SubscriptionKind, kind: &str, args: Args<'_>, reply: &mut Reply<'_>) {
+fn unsubscribe_generic(
+    context: &mut SessionContext<'_>,
+    scope: SubscriptionKind,
+    kind: &str,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) {
     let names: Vec<Bytes> = match &context.session.subscription {
         Some(subscription) if args.len() == 1 => subscription.names(scope),
         _ => args.from(1).map(Bytes::copy_from_slice).collect(),
@@ -274,7 +294,12 @@ fn shardchannels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
     write_active_channels(context, SubscriptionKind::Shard, args, reply)
 }
 
-fn write_active_channels(context: &SessionContext<'_>, scope: SubscriptionKind, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+fn write_active_channels(
+    context: &SessionContext<'_>,
+    scope: SubscriptionKind,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     if args.len() > 3 {
         return Err(subcommand::syntax_error("pubsub", args.at(1)));
     }
@@ -294,7 +319,12 @@ fn shardnumsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-fn write_subscriber_counts(context: &SessionContext<'_>, scope: SubscriptionKind, args: Args<'_>, reply: &mut Reply<'_>) {
+fn write_subscriber_counts(
+    context: &SessionContext<'_>,
+    scope: SubscriptionKind,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) {
     // The reply is flat in both protocol versions, as in Redis.
     reply.array(2 * (args.len() - 2));
     for name in args.from(2) {

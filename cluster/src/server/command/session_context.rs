@@ -47,7 +47,9 @@ impl<'c> SessionContext<'c> {
     /// Evicts keys if memory is full. Returns false if it is still full. EXEC does this beforehand.
     pub fn evict_if_needed(&mut self) -> bool {
         let effects = self.effects.as_deref_mut().filter(|_| self.config.maxmemory != 0);
-        effects.is_none_or(|effects| eviction::evict_until_under_limit(self.node, self.config, effects, self.clock.now_ms))
+        effects.is_none_or(|effects| {
+            eviction::evict_until_under_limit(self.node, self.config, effects, self.clock.now_ms)
+        })
     }
 
     /// Modifies a global. Also works inside EXEC.

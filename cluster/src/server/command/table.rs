@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use super::{CommandEntry, ResolvedCommand, Handler, metadata};
+use super::{CommandEntry, Handler, ResolvedCommand, metadata};
 use crate::command::CommandSpec;
 use crate::command::table::{self, NameTable};
 

@@ -4,10 +4,10 @@ use std::sync::atomic::Ordering;
 
 use shared::slot::Slot;
 
-use super::{CommandEntry, ResolvedCommand, Handler, SessionContext, SessionHandler, inner};
+use super::{CommandEntry, Handler, ResolvedCommand, SessionContext, SessionHandler, inner};
 use crate::command::flag::{self, FAST, LOADING, NOT_QUEUED, STALE};
 use crate::command::spec::ALL_KEYS;
-use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply, OwnedRequest};
+use crate::command::{Args, CommandError, CommandGroup, KeySpec, OwnedRequest, Reply};
 use crate::commit;
 use crate::commit::route::{self, Route};
 use crate::config::Config;

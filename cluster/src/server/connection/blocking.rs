@@ -17,8 +17,8 @@ use crate::commit::{self, KeyWait};
 use crate::keyspace::blocked::WakeReason;
 use crate::node::clients::ClientInfo;
 use crate::proxy::batch::ForwardBatch;
-use crate::proxy::forwarded_wait::ForwardedWrites;
 use crate::proxy::dedicated_request::DedicatedRequest;
+use crate::proxy::forwarded_wait::ForwardedWrites;
 use crate::pubsub::outbox::OutboxPoll;
 use crate::replication::feed::{self, ReplicaState};
 use crate::server::barrier::{self, Barrier, ReplyDependencies};
@@ -105,7 +105,9 @@ impl Connection {
             }
             BlockedOn::SlowScript(until) => {
                 let node = Arc::clone(&self.node);
-                self.drive_until(async { time::timeout_at(until, node.scripts.wait_idle()).await.ok() }).await.map(drop)
+                self.drive_until(async { time::timeout_at(until, node.scripts.wait_idle()).await.ok() })
+                    .await
+                    .map(drop)
             }
             BlockedOn::ClientPause(until) => {
                 let mut pauses = self.node.clients.watch_pause();
@@ -233,8 +235,10 @@ impl Connection {
                 dependencies.keys = true;
                 if let Some(generation) = generation {
                     self.session.record_write(generation, dependencies.promotions);
-                    dependencies
-                        .record_write(AppendOutcome { generation, backpressure: false }, node.config().appendfsync);
+                    dependencies.record_write(
+                        AppendOutcome { generation, backpressure: false },
+                        node.config().appendfsync,
+                    );
                 }
                 if reply.starts_with(b"-") {
                     self.count_failed(&wait);

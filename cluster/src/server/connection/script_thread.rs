@@ -28,12 +28,18 @@ impl Connection {
             let (bytes, blocked_on) = match batch.next(&input, &mut session, &mut scratch) {
                 DispatchResult::Ran { bytes } => (bytes, None),
                 DispatchResult::Blocked { bytes, on } => (bytes, Some(on)),
-                DispatchResult::Incomplete { .. } | DispatchResult::Close | DispatchResult::Later => (0, None),
+                DispatchResult::Incomplete { .. } | DispatchResult::Close | DispatchResult::Later => {
+                    (0, None)
+                }
             };
             input.drain(..bytes);
             session.slow_script = None;
-            let suspend =
-                Suspension { outcome: batch.end(&mut session), own: scratch.output, blocked_on, yields: false };
+            let suspend = Suspension {
+                outcome: batch.end(&mut session),
+                own: scratch.output,
+                blocked_on,
+                yields: false,
+            };
             (session, input, suspend)
         });
         let mut suspend;

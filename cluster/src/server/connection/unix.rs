@@ -14,7 +14,12 @@ use crate::node::Node;
 const PEER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
 /// Serves a connection until it closes. `local` is an address the node can use to forward requests to itself.
-pub(in crate::server) async fn serve(node: Arc<Node>, stream: DetachedUnixStream, path: String, local: SocketAddr) {
+pub(in crate::server) async fn serve(
+    node: Arc<Node>,
+    stream: DetachedUnixStream,
+    path: String,
+    local: SocketAddr,
+) {
     let mut stream = match stream.attach() {
         Ok(stream) => stream,
         Err(error) => return tracing::warn!(%error, "cannot register a connection"),

@@ -9,7 +9,7 @@ use hyper::StatusCode;
 use hyper::header::{AUTHORIZATION, HOST, HeaderMap, ORIGIN, WWW_AUTHENTICATE};
 use hyper::http::uri::Authority;
 
-use super::exchange::{RequestContext, HttpError, Result};
+use super::exchange::{HttpError, RequestContext, Result};
 use crate::acl::log::{DenialReason, DeniedAttempt};
 use crate::acl::user::DEFAULT;
 use crate::config::Config;
@@ -37,7 +37,8 @@ pub(super) fn check(exchange: &RequestContext, needs: RequiredCredential) -> Res
         );
     }
     let token = config.metrics_token.as_bytes();
-    let shows_token = || !token.is_empty() && bearer_token(headers).is_some_and(|shown| constant_time_eq(token, shown));
+    let shows_token =
+        || !token.is_empty() && bearer_token(headers).is_some_and(|shown| constant_time_eq(token, shown));
     if needs == RequiredCredential::Nothing || needs == RequiredCredential::MetricsToken && shows_token() {
         return Ok(());
     }

@@ -49,7 +49,9 @@ impl RequestContext {
                 )));
             };
             if query.get(name).is_some() {
-                return Err(HttpError::bad_request(format!("The parameter '{name}' was specified more than once.")));
+                return Err(HttpError::bad_request(format!(
+                    "The parameter '{name}' was specified more than once."
+                )));
             }
             query.0.push((name, percent_decode_str(&value.replace('+', " ")).collect()));
         }

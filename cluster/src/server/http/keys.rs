@@ -10,7 +10,7 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{ETAG, HeaderName, HeaderValue, IF_MATCH, IF_NONE_MATCH};
 use shared::limits::NODE_HTTP_VALUE_BYTES_MAX;
 
-use super::exchange::{RequestContext, HttpError, QueryParams, Response, Result, empty, response};
+use super::exchange::{HttpError, QueryParams, RequestContext, Response, Result, empty, response};
 use crate::command::string::condition::{digest_of, is_digest};
 
 /// The value of `If-Match` or `If-None-Match`.
@@ -23,7 +23,8 @@ enum Tags<'h> {
 
 impl<'h> Tags<'h> {
     fn from_header(exchange: &'h RequestContext, name: &HeaderName) -> Result<Option<Tags<'h>>> {
-        let malformed = || HttpError::bad_request(format!("{name} must be * or ETags, each in double quotes."));
+        let malformed =
+            || HttpError::bad_request(format!("{name} must be * or ETags, each in double quotes."));
         let mut tags = Vec::new();
         for line in exchange.head.headers.get_all(name) {
             tags.extend(line.to_str().map_err(|_| malformed())?.split(',').map(str::trim));
@@ -55,7 +56,8 @@ impl<'h> Tags<'h> {
 
 /// Returns the value of a key.
 pub(super) async fn get(exchange: &RequestContext, query: &QueryParams, key: &[u8]) -> Result {
-    let (wanted, known) = (Tags::from_header(exchange, &IF_MATCH)?, Tags::from_header(exchange, &IF_NONE_MATCH)?);
+    let (wanted, known) =
+        (Tags::from_header(exchange, &IF_MATCH)?, Tags::from_header(exchange, &IF_NONE_MATCH)?);
     let value = exchange.run(query, &[b"GET", key]).await?.into_bytes().ok_or_else(not_found)?;
     let digest = digest_of(&value);
     if wanted.is_some_and(|wanted| !wanted.matches(&digest)) {
@@ -80,7 +82,9 @@ pub(super) async fn put(exchange: &RequestContext, query: &QueryParams, key: &[u
         (None, Some(Tags::Digests(digests))) => {
             words.extend(single_digest(&digests)?.into_iter().flat_map(|digest| [b"IFDNE", digest]));
         }
-        (Some(_), Some(_)) => return Err(HttpError::bad_request("A write accepts If-Match or If-None-Match, not both.")),
+        (Some(_), Some(_)) => {
+            return Err(HttpError::bad_request("A write accepts If-Match or If-None-Match, not both."));
+        }
     }
     words.extend(query.get("ttl").into_iter().flat_map(|seconds| [b"EX", seconds]));
     if exchange.run(query, &words).await?.is_null() {

@@ -59,7 +59,11 @@ fn process(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
 fn keys(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let expiring: usize = node.keyspace.stats().map(|stats| stats.volatile()).sum();
     let (lookups, [.., evicted]) = (node.stats.lookups(&node.keyspace), node.stats.totals());
-    out.gauge("memory_used_bytes", "Memory used by data, as counted toward maxmemory.", eviction::used_memory(node))?;
+    out.gauge(
+        "memory_used_bytes",
+        "Memory used by data, as counted toward maxmemory.",
+        eviction::used_memory(node),
+    )?;
     out.gauge("memory_max_bytes", "The maxmemory setting; 0 means no limit.", node.config().maxmemory)?;
     out.gauge("keys", "Keys on this node.", node.keyspace.len() as u64)?;
     out.gauge("expiring_keys", "Keys with an expiration time.", expiring as u64)?;
@@ -102,11 +106,7 @@ fn requests(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let responses = stats.http.responses.lock().clone();
     let responses = responses.iter().map(|(status, count)| (status.to_string(), ConstCounter::new(*count)));
     out.family("http_responses", "HTTP responses.", "status", responses)?;
-    out.histogram(
-        "http_duration_seconds",
-        "HTTP response time, including all waits.",
-        &stats.http.durations,
-    )
+    out.histogram("http_duration_seconds", "HTTP response time, including all waits.", &stats.http.durations)
 }
 
 fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
@@ -127,7 +127,11 @@ fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
         let silent_s = time::now_ms().saturating_sub(link.heard_ms.max(node.started_ms)) / 1_000;
         let follows = link.state == LinkState::Connected;
         out.gauge("primary_link_up", "1 while this replica follows its primary.", follows.into())?;
-        return out.gauge("primary_silent_seconds", "Time since the last message from the primary.", silent_s);
+        return out.gauge(
+            "primary_silent_seconds",
+            "Time since the last message from the primary.",
+            silent_s,
+        );
     }
     let mut feeds = replication.feeds.all();
     // A reconnecting replica may briefly have two links. Avoid duplicate labels.

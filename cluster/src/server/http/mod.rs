@@ -37,7 +37,7 @@ use shared::limits::{
 };
 use tokio::sync::Notify;
 
-use self::exchange::{RequestContext, HttpError, Response};
+use self::exchange::{HttpError, RequestContext, Response};
 use crate::acl::user::DEFAULT;
 use crate::node::Node;
 
@@ -94,8 +94,9 @@ async fn respond(
     let shown = access::authenticated_user(&node, &head.headers, peer);
     let (has_password, user) = (shown.is_some(), shown.unwrap_or_else(|| DEFAULT.to_vec()));
     let exchange = RequestContext { node: Arc::clone(&node), head, peer, local, user, has_password };
-    let late =
-        |_| Err(HttpError::new(StatusCode::GATEWAY_TIMEOUT, "The outcome is unknown: the request timed out."));
+    let late = |_| {
+        Err(HttpError::new(StatusCode::GATEWAY_TIMEOUT, "The outcome is unknown: the request timed out."))
+    };
     let answered = time::timeout(REQUEST_TIMEOUT, routes::handle(&exchange, body)).await.unwrap_or_else(late);
     let mut response = answered.unwrap_or_else(HttpError::into_response);
     let headers = response.headers_mut();

@@ -9,7 +9,7 @@ use rustidocs_runtime::task;
 use rustidocs_runtime::time::{self, Duration};
 use shared::limits::NODE_HTTP_REQUEST_MS_MAX;
 
-use super::exchange::{RequestContext, HttpError, Result, TEXT, response};
+use super::exchange::{HttpError, RequestContext, Result, TEXT, response};
 
 /// Default and maximum CPU profile duration, in seconds.
 const SECONDS_DEFAULT: u64 = 30;
@@ -28,7 +28,12 @@ pub(super) async fn handle(exchange: &RequestContext, name: &str) -> Result {
         "" => return Ok(response(StatusCode::OK, TEXT, "profile?seconds=30\nheap\n")),
         "profile" => cpu(exchange).await?,
         "heap" => task::spawn_blocking(heap).await.map_err(profiling_error)??,
-        _ => return Err(HttpError::new(StatusCode::NOT_FOUND, "Available profiles are 'profile' and 'heap'.")),
+        _ => {
+            return Err(HttpError::new(
+                StatusCode::NOT_FOUND,
+                "Available profiles are 'profile' and 'heap'.",
+            ));
+        }
     };
     Ok(response(StatusCode::OK, "application/octet-stream", profile))
 }
@@ -39,7 +44,9 @@ async fn cpu(exchange: &RequestContext) -> Result<Vec<u8>> {
         None => SECONDS_DEFAULT,
     };
     if !(1..=SECONDS_MAX).contains(&seconds) {
-        return Err(HttpError::bad_request(format!("The profile duration must be 1 to {SECONDS_MAX} seconds.")));
+        return Err(HttpError::bad_request(format!(
+            "The profile duration must be 1 to {SECONDS_MAX} seconds."
+        )));
     }
     let profiler =
         match ProfilerGuardBuilder::default().frequency(SAMPLES_PER_S).blocklist(&NOT_UNWOUND).build() {

@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 use rustidocs_runtime::task;
 
 use super::access::{self, RequiredCredential};
-use super::exchange::{RequestContext, HttpError, Result, TEXT, response};
+use super::exchange::{HttpError, RequestContext, Result, TEXT, response};
 #[cfg(feature = "profiling")]
 use super::profiles::handle as profile;
 use super::{invalidations, keys, metrics};
@@ -61,7 +61,8 @@ pub(super) async fn handle(exchange: &RequestContext, body: Incoming) -> Result 
 }
 
 fn method_not_allowed(methods: &'static str) -> HttpError {
-    HttpError::new(StatusCode::METHOD_NOT_ALLOWED, format!("This path only supports {methods}.")).with_header(ALLOW, methods)
+    HttpError::new(StatusCode::METHOD_NOT_ALLOWED, format!("This path only supports {methods}."))
+        .with_header(ALLOW, methods)
 }
 
 /// `/keys/{key}`
@@ -96,11 +97,7 @@ async fn join(exchange: &RequestContext) -> Result {
         address.rsplit_once(':').ok_or_else(|| HttpError::bad_request("The address must be IP:PORT."))?;
     let host = host.trim_matches(['[', ']']);
     exchange.run(&query, &[b"CLUSTER", b"MEET", host.as_bytes(), port.as_bytes()]).await?;
-    Ok(response(
-        StatusCode::ACCEPTED,
-        TEXT,
-        "Handshake started. CLUSTER NODES shows the result.\n",
-    ))
+    Ok(response(StatusCode::ACCEPTED, TEXT, "Handshake started. CLUSTER NODES shows the result.\n"))
 }
 
 /// `/healthz`. Unauthenticated, so it reveals no details.

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use rustidocs_lua::header::{self, ScriptFlags};
-use rustidocs_lua::{ScriptCall, Function, Interpreter, sha1_hex};
+use rustidocs_lua::{Function, Interpreter, ScriptCall, sha1_hex};
 use shared::slot::Slot;
 
 use super::host::ScriptHost;
 use super::interpreters::{error, with_libraries, with_script};
 use super::slow::Timer;
-use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, OwnedRequest, flag};
+use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest, Reply, flag};
 use crate::commit::route::Route;
 use crate::commit::{self, Transaction};
 use crate::node::Node;
@@ -168,7 +168,12 @@ fn declared_slot(context: &SessionContext<'_>, spec: &CommandSpec, args: &Args<'
 }
 
 /// Rejects code whose flags require more than the node currently allows.
-fn check_flags(context: &SessionContext<'_>, spec: &CommandSpec, flags: ScriptFlags, has_room: bool) -> Result {
+fn check_flags(
+    context: &SessionContext<'_>,
+    spec: &CommandSpec,
+    flags: ScriptFlags,
+    has_room: bool,
+) -> Result {
     let SessionContext { node, config, .. } = context;
     if flags.has(ScriptFlags::NO_CLUSTER) && config.cluster_enabled {
         return Err(CommandError::text("ERR Can not run script on cluster, 'no-cluster' flag is set."));

@@ -7,11 +7,11 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::slow::Timer;
-use crate::command::{Args, CommandError, CommandSpec, Reply, OwnedRequest, flag, stream};
+use crate::command::{Args, CommandError, CommandSpec, OwnedRequest, Reply, flag, stream};
 use crate::commit::Transaction;
 use crate::commit::route::{self, Route};
 use crate::server::access::{self, Context, requirements};
-use crate::server::command::{ResolvedCommand, Handler, SessionContext, metadata, inner, table};
+use crate::server::command::{Handler, ResolvedCommand, SessionContext, inner, metadata, table};
 use crate::server::monitor::Caller;
 
 const NOT_LOCAL: CommandError =
@@ -48,11 +48,13 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
                 .inspect_err(|_| node.stats.record_rejected_call(found.row(&args)))
         });
         match admitted {
-            Ok(found) => {
-                inner::run_instrumented(self.context, (found, args), Caller::Script, &mut reply, |context, reply| {
-                    inner::run(context, self.running, (found, args), reply)
-                })
-            }
+            Ok(found) => inner::run_instrumented(
+                self.context,
+                (found, args),
+                Caller::Script,
+                &mut reply,
+                |context, reply| inner::run(context, self.running, (found, args), reply),
+            ),
             Err(error) => {
                 node.stats.record_error(&error);
                 reply.error(&error);
@@ -69,7 +71,9 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
         let args = Args::new(&command.request, &command.words, &command.request);
         let (found, session) = (table::find(args.at(0))?, &self.context.session);
         let allows = |user| requirements::check(user, found, &args, session.database).is_ok();
-        Some(session.rights.as_deref().is_none_or(|user| found.spec.accepts_arity(args.len()) && allows(user)))
+        Some(
+            session.rights.as_deref().is_none_or(|user| found.spec.accepts_arity(args.len()) && allows(user)),
+        )
     }
 
     fn check(&mut self) -> Result<(), String> {
@@ -165,7 +169,12 @@ impl ScriptHost<'_, '_, '_> {
     }
 
     /// Checks that a command's keys are local. Their slot may be migrating key by key.
-    fn check_keys_local(&mut self, slot: Slot, spec: &CommandSpec, args: &Args<'_>) -> Result<(), CommandError> {
+    fn check_keys_local(
+        &mut self,
+        slot: Slot,
+        spec: &CommandSpec,
+        args: &Args<'_>,
+    ) -> Result<(), CommandError> {
         if !self.context.node.view.is_mine(slot) && !self.is_alone && self.are_declared(spec, args) {
             return Ok(());
         }

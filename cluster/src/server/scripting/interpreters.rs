@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustidocs_lua::{ScriptCommand, Function, ScriptHost, Interpreter, RegisteredFunction, header};
+use rustidocs_lua::{Function, Interpreter, RegisteredFunction, ScriptCommand, ScriptHost, header};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::Protocol;
@@ -84,7 +84,8 @@ pub(super) fn with_script<T>(
             kept.take_if(|kept| kept.interpreter.needs_replacement());
             return result;
         }
-        let has_room = |kept: &CompiledScripts| kept.scripts.len() < COMPILED_MAX && kept.bytes < COMPILED_BYTES_MAX;
+        let has_room =
+            |kept: &CompiledScripts| kept.scripts.len() < COMPILED_MAX && kept.bytes < COMPILED_BYTES_MAX;
         let mut compiled = match kept.take().filter(has_room) {
             Some(compiled) => compiled,
             None => CompiledScripts { interpreter: interpreter()?, scripts: BTreeMap::new(), bytes: 0 },

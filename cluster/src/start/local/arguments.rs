@@ -59,8 +59,9 @@ impl LocalArgs {
         let last = last.ok_or_else(|| format!("--nodes must be 1 to {CLUSTER_NODES_MAX}"))?;
         let nodes = usize::from(nodes);
         let primaries = if nodes < NODES_WITH_REPLICAS { nodes } else { nodes.div_ceil(2) };
-        let settings: Vec<RawSettings> =
-            (port..last).map(|port| node_settings(&common, port, Path::new(&dir))).collect::<Result<_, _>>()?;
+        let settings: Vec<RawSettings> = (port..last)
+            .map(|port| node_settings(&common, port, Path::new(&dir)))
+            .collect::<Result<_, _>>()?;
         if primaries < nodes && settings.iter().any(|settings| settings.get("appendonly") != Some("yes")) {
             return Err(format!(
                 "--appendonly no cannot be used with --nodes {NODES_WITH_REPLICAS} or more: half of the \

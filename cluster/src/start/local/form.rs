@@ -105,7 +105,8 @@ fn is_formed(buses: &[Arc<Bus>]) -> bool {
     let ids: Vec<_> = buses.iter().map(|bus| bus.read(|engine| engine.topology().my_id())).collect();
     let knows_all = |bus: &Arc<Bus>| {
         bus.read(|engine| {
-            engine.is_up() && ids.iter().all(|&id| engine.topology().member(id).is_some_and(Member::has_joined))
+            engine.is_up()
+                && ids.iter().all(|&id| engine.topology().member(id).is_some_and(Member::has_joined))
         })
     };
     buses.iter().all(knows_all)

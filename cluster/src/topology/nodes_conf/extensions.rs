@@ -25,7 +25,8 @@ use shared::node_id::NodeId;
 use super::parse::parse_epoch;
 use crate::topology::transfer::{describe_slots, parse_slots};
 use crate::topology::{
-    CopyId, InSyncSet, SlotMoves, PrimaryState, Shard, ShardId, TransferRole, Topology, Transfer, TransferId, Transfers,
+    CopyId, InSyncSet, PrimaryState, Shard, ShardId, SlotMoves, Topology, Transfer, TransferId, TransferRole,
+    Transfers,
 };
 
 pub(super) fn render(topology: &Topology) -> String {
@@ -48,7 +49,12 @@ pub(super) fn render(topology: &Topology) -> String {
     if let Some(state) = &topology.primary_state {
         let store = state.store.map_or_else(|| "-".to_owned(), |store| store.to_string());
         let InSyncSet { version, copies, .. } = &state.committed;
-        let _ = write!(text, "office term {} store {store} inForce {version} {}", state.term, render_copies(copies));
+        let _ = write!(
+            text,
+            "office term {} store {store} inForce {version} {}",
+            state.term,
+            render_copies(copies)
+        );
         if let Some(InSyncSet { version, copies, .. }) = &state.pending {
             let _ = write!(text, " proposed {version} {}", render_copies(copies));
         }
@@ -91,7 +97,11 @@ pub fn render_transfers(transfers: &Transfers, moves: &SlotMoves) -> String {
 pub fn parse_moves(words: &[&str]) -> Result<SlotMoves, &'static str> {
     let mut moves = SlotMoves::default();
     words.iter().try_for_each(|word| moves.read(word))?;
-    if moves.importing.is_empty() { Ok(moves) } else { Err("only migrating slots can be reported to replicas") }
+    if moves.importing.is_empty() {
+        Ok(moves)
+    } else {
+        Err("only migrating slots can be reported to replicas")
+    }
 }
 
 /// Parses the tokens of one line written by [`render_transfers`].

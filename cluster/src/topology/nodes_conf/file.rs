@@ -227,9 +227,12 @@ impl NodesConf {
             None => create_journal(&journal_path(&self.path), self.texts).map(Arc::new),
         };
         self.end = match journal {
-            Ok(journal) => {
-                Some(JournalTail { journal, position: RecordPosition { base, number: 0 }, offset: 0, last: 0 })
-            }
+            Ok(journal) => Some(JournalTail {
+                journal,
+                position: RecordPosition { base, number: 0 },
+                offset: 0,
+                last: 0,
+            }),
             Err(error) => {
                 // The text itself is saved. Only the journal is missing.
                 tracing::warn!(%error, "nodes.conf has no journal");

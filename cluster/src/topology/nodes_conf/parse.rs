@@ -10,7 +10,8 @@ use shared::slot_set::SlotSet;
 
 use super::extensions;
 use crate::topology::{
-    Address, Health, Hostname, Member, Moment, SlotMoves, PrimaryState, ShardId, JoinStage, Topology, Transfers,
+    Address, Health, Hostname, JoinStage, Member, Moment, PrimaryState, ShardId, SlotMoves, Topology,
+    Transfers,
 };
 
 /// An error parsing `nodes.conf`.
@@ -101,7 +102,8 @@ fn assemble(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfError> {
     let (Some(me), None) = (mine.next(), mine.next()) else {
         return Err(ParseNodesConfError::Whole("exactly one node must be flagged myself"));
     };
-    let address = me.member.address.ok_or(ParseNodesConfError::Whole("the node flagged myself has no address"))?;
+    let address =
+        me.member.address.ok_or(ParseNodesConfError::Whole("the node flagged myself has no address"))?;
     let mut topology = Topology::new(me.member.id, address);
     topology.me_mut().config_epoch = me.member.config_epoch;
     topology.me_mut().shard = me.member.shard;
@@ -127,7 +129,9 @@ fn assemble(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfError> {
     }
     let is_mine = |slot: &Slot| topology.me().slots().contains(*slot);
     if !topology.moves.migrating.keys().all(is_mine) || topology.moves.importing.keys().any(is_mine) {
-        return Err(ParseNodesConfError::Whole("a migrating slot is not owned by this node, or an importing slot already is"));
+        return Err(ParseNodesConfError::Whole(
+            "a migrating slot is not owned by this node, or an importing slot already is",
+        ));
     }
     Ok(topology)
 }
@@ -204,7 +208,8 @@ fn parse_address(word: &str) -> Result<(Address, Hostname, Option<ShardId>), &'s
     let hostname = hostname.parse().map_err(|_| "not a hostname")?;
     let field = |name: &str| parts.clone().find_map(|part| part.strip_prefix(name));
     let (shard, tls_port) = (field("shard-id="), field("tls-port=").unwrap_or("0"));
-    let shard = shard.map(str::parse).transpose().map_err(|_| "a shard's name must be 40 hexadecimal digits")?;
+    let shard =
+        shard.map(str::parse).transpose().map_err(|_| "a shard's name must be 40 hexadecimal digits")?;
     let (client, bus_port) = word.split_once('@').ok_or(WHAT)?;
     let (ip, client_port) = client.rsplit_once(':').ok_or(WHAT)?;
     let ip = if ip.is_empty() { None } else { Some(ip.parse().map_err(|_| WHAT)?) };
@@ -234,7 +239,7 @@ mod tests {
     use super::*;
     use crate::topology::describe::WallClock;
     use crate::topology::nodes_conf::render;
-    use crate::topology::{ShardId, TransferRole, Transfer, TransferId};
+    use crate::topology::{ShardId, Transfer, TransferId, TransferRole};
     use proptest::prelude::*;
 
     /// Written by redis-server 7.0.15.
@@ -341,7 +346,10 @@ vars currentEpoch 3 lastVoteEpoch 0
         let broken = |from: &str, to: &str| parse(&OF_REDIS.replacen(from, to, 1)).unwrap_err().to_string();
         assert_eq!(broken("myself,", ""), "exactly one node must be flagged myself");
         assert_eq!(broken("0-5460", "0-16384"), "line 1: not a slot");
-        assert_eq!(broken("10923-", "[10923->-"), "line 2: only the node flagged myself can list migrating slots");
+        assert_eq!(
+            broken("10923-", "[10923->-"),
+            "line 2: only the node flagged myself can list migrating slots"
+        );
         let what = "line 1: a migrating slot must be [slot->-node], [slot->>-node] or [slot-<-node]";
         let stray = broken("0-5460", "0-5460 [9000->-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]");
         assert_eq!(stray, "a migrating slot is not owned by this node, or an importing slot already is");

@@ -127,7 +127,8 @@ fn lfu_evicts_least_frequently_used_keys() {
         touch(&mut client, "often", KEPT);
     }
     fill(&mut client, "seldom", 20_000, &[]);
-    let (often, seldom) = (count_existing(&mut client, "often", KEPT), count_existing(&mut client, "seldom", KEPT));
+    let (often, seldom) =
+        (count_existing(&mut client, "often", KEPT), count_existing(&mut client, "seldom", KEPT));
     assert!(often > KEPT * 9 / 10, "{often} of {KEPT} that were used often are left");
     assert!(seldom < KEPT / 2, "{seldom} of the first {KEPT} that were used once are left");
 }

@@ -1,7 +1,7 @@
 //! The near cache of `rustidocs_runtime::client`, on our nodes and on redis-server.
 
 use rustidocs_runtime::client::{Client, Command, NearCache};
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 use rustidocs_runtime::time::{Duration, timeout};
 
 use crate::clustering::proxy::tag_at;

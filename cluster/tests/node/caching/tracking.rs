@@ -8,7 +8,7 @@ use shared::slot::Slot;
 use crate::clustering::proxy::{OPTIONS, raw, tag_at};
 use crate::commands::databases::check;
 use crate::conformance::scripts::assert_matches_redis;
-use crate::replication::{wait_in_sync, primary, replica_of};
+use crate::replication::{primary, replica_of, wait_in_sync};
 use crate::resharding::manual::id;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;

@@ -4,7 +4,7 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 
 /// All of a node's replies that contain addresses, with ports and node ids masked.
 fn address_replies(cluster: &Cluster) -> Vec<String> {

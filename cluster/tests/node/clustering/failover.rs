@@ -250,7 +250,8 @@ fn primary_hands_over_before_shutdown() {
     let writer = thread::spawn({
         let key = key.clone();
         move || {
-            let (mut client, mut last, mut pause) = (RawClient::connect(ports[0], false), None, Duration::ZERO);
+            let (mut client, mut last, mut pause) =
+                (RawClient::connect(ports[0], false), None, Duration::ZERO);
             let (mut written, mut since_move) = (0, None::<u32>);
             while since_move.is_none_or(|count| count < 200) {
                 let answer = client.cmd(&format!("INCR {key}"));
@@ -302,7 +303,9 @@ fn client_consistency_sets_copies_required_before_reply() {
             process.resume();
             let reply = client.read();
             assert_ne!(reply.kind, '-', "{reply:?}");
-            wait::until("it is in sync again", || replication_field(cluster.node(0), "in_sync_copies:") == "2");
+            wait::until("it is in sync again", || {
+                replication_field(cluster.node(0), "in_sync_copies:") == "2"
+            });
         }
     }
     // Every write acknowledged at QUORUM is on the replica's disk, but the replica does not serve it on its

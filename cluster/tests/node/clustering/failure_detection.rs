@@ -50,7 +50,8 @@ fn node_paused_past_timeout_stops_writes_and_recovers() {
 
 #[test]
 fn survivors_keep_serving_when_full_coverage_is_off() {
-    let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-require-full-coverage", "no"]);
+    let mut cluster =
+        Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-require-full-coverage", "no"]);
     cluster.node_mut(2).kill();
     let mut wire = cluster.node(0).wire();
     wait::until("the others say FAIL", || {

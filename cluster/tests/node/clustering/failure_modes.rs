@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::wait;
 
 use crate::support::load::StopGuard;

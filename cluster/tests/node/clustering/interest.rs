@@ -3,8 +3,8 @@
 
 use cluster::start::local::{self, form};
 use rustidocs_runtime::testing::cluster::Cluster;
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::test_dir::TestDir;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
 use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{ports, wait};
 
@@ -86,7 +86,10 @@ fn confirmed_subscriber_receives_messages_from_any_node() {
         let asked = if round % 100 == 0 { ["PSUBSCRIBE", &pattern] } else { ["SUBSCRIBE", &channel] };
         listeners[listener].call(&asked);
         publishers[publisher].send(&["PUBLISH", &channel, "m"]);
-        assert!(read_strings(&mut listeners[listener]).ends_with(&[channel, "m".to_owned()]), "round {round}");
+        assert!(
+            read_strings(&mut listeners[listener]).ends_with(&[channel, "m".to_owned()]),
+            "round {round}"
+        );
     }
 }
 
@@ -116,7 +119,11 @@ fn restarted_node_sends_and_receives_messages_immediately() {
             let mut listener = cluster.node(listening).wire();
             listener.call(&["SUBSCRIBE", "c"]);
             cluster.node(publishing).wire().call(&["PUBLISH", "c", "m"]);
-            assert_eq!(read_strings(&mut listener), ["message", "c", "m"], "from {publishing} to {listening}");
+            assert_eq!(
+                read_strings(&mut listener),
+                ["message", "c", "m"],
+                "from {publishing} to {listening}"
+            );
         }
         cluster.nodes().iter().for_each(wait_linked);
     }
@@ -154,8 +161,8 @@ fn unread_published_messages_do_not_cause_pfail() {
         "--io-threads",
         "1",
     ];
-    let nodes =
-        local::start(&local::LocalArgs::parse(args.map(str::to_owned).into_iter()).unwrap().settings).unwrap();
+    let nodes = local::start(&local::LocalArgs::parse(args.map(str::to_owned).into_iter()).unwrap().settings)
+        .unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(form::form(&nodes, 3));
     let mut listener = BlockingConnection::connect(port + 1);
@@ -173,7 +180,9 @@ fn unread_published_messages_do_not_cause_pfail() {
         info_number(&mut publisher, &["CLUSTER", "INFO"], "total_cluster_links_buffer_limit_exceeded") > 0
     });
     // The pongs received since then show that two more node timeouts have passed.
-    let pongs = |wire: &mut BlockingConnection| info_number(wire, &["CLUSTER", "INFO"], "cluster_stats_messages_pong_received");
+    let pongs = |wire: &mut BlockingConnection| {
+        info_number(wire, &["CLUSTER", "INFO"], "cluster_stats_messages_pong_received")
+    };
     let enough = pongs(&mut publisher) + 10;
     wait::until("pings are answered", || {
         publisher.call(&["PUBLISH", "c", "m"]);

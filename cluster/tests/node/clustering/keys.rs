@@ -16,7 +16,8 @@ fn scan(cluster: &Cluster, cursor: &str, options: &str) -> Vec<String> {
         let reply =
             client.call(&format!("CLUSTERSCAN {cursor} {options}").split_whitespace().collect::<Vec<_>>());
         if reply.text.starts_with(b"MOVED") {
-            client = RawClient::connect(text(&reply.text).rsplit(':').next().unwrap().parse().unwrap(), false);
+            client =
+                RawClient::connect(text(&reply.text).rsplit(':').next().unwrap().parse().unwrap(), false);
             continue;
         }
         assert_eq!(reply.kind, '*', "{reply:?}");

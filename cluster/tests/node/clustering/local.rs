@@ -1,7 +1,7 @@
 //! `rustidocs-node local`: several nodes in one process.
 
-use rustidocs_runtime::testing::test_dir::TestDir;
 use rustidocs_runtime::testing::process::Process;
+use rustidocs_runtime::testing::test_dir::TestDir;
 use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{binary, ports, wait};
 

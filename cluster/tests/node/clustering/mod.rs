@@ -3,8 +3,9 @@
 mod bus;
 mod duplicate_ids;
 mod endpoints;
-mod failure_detection;
 mod failover;
+mod failure_detection;
+pub(crate) mod failure_modes;
 mod interest;
 mod join;
 mod keys;
@@ -17,4 +18,3 @@ mod proxy_changes;
 mod replicas;
 mod replies;
 mod tls;
-pub(crate) mod failure_modes;

@@ -54,7 +54,8 @@ fn cross_slot_commands_are_rejected() {
 fn lone_node_serves_nothing_until_all_slots_are_assigned() {
     let folder = rustidocs_runtime::testing::test_dir::TestDir::new("alone");
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
-    let node = rustidocs_runtime::testing::node::TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
+    let node =
+        rustidocs_runtime::testing::node::TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
     let mut wire = node.wire();
     let mut said =
         |words: &[&str]| wire.call(words).as_error().map(|e| e.as_str().to_owned()).unwrap_or_default();

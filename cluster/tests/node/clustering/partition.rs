@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use rustidocs_runtime::testing::machines::{RemoteServer, MultiHostCluster, isolated};
+use rustidocs_runtime::testing::machines::{MultiHostCluster, RemoteServer, isolated};
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 

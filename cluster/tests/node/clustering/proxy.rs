@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::wait;
 
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 
 pub(crate) const OPTIONS: [&str; 4] = ["--appendonly", "yes", "--cluster-proxy", "yes"];
 

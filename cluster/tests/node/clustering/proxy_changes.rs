@@ -172,7 +172,13 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
 }
 
 /// Like [`pipeline`], but with keys that no other client uses.
-fn isolated_pipeline(rng: &mut Rng, clients: &mut [RawClient], tags: &[String], client: u64, model: &mut Model) {
+fn isolated_pipeline(
+    rng: &mut Rng,
+    clients: &mut [RawClient],
+    tags: &[String],
+    client: u64,
+    model: &mut Model,
+) {
     let node = rng.below(clients.len() as u64) as usize;
     let commands: Vec<Vec<String>> = (0..1 + rng.below(20))
         .map(|_| {
@@ -219,8 +225,9 @@ fn slot_transfer_under_load_causes_no_errors_reordering_or_loss() {
 /// The port of a slot's owner, according to one node.
 fn owner(cluster: &Cluster, asked: usize, slot: Slot) -> u16 {
     let slots = raw(cluster.node(asked)).call(&["CLUSTER", "SLOTS"]);
-    let number =
-        |frame: &crate::support::raw::RawFrame| -> u16 { String::from_utf8_lossy(&frame.text).parse().unwrap() };
+    let number = |frame: &crate::support::raw::RawFrame| -> u16 {
+        String::from_utf8_lossy(&frame.text).parse().unwrap()
+    };
     let mut ranges = slots.items.iter();
     let found =
         ranges.find(|range| (number(&range.items[0])..=number(&range.items[1])).contains(&slot.number()));

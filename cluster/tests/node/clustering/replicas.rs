@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::{TestDir, binary, wait};
 use shared::slot::Slot;
 
@@ -72,7 +72,8 @@ fn replica_assignments_propagate_and_survive_restarts() {
     for node in cluster.nodes() {
         let mut client = raw(node);
         wait::until("all know who follows whom", || {
-            let replicas = |of: &str, client: &mut RawClient| client.call(&["CLUSTER", "REPLICAS", of]).items.len();
+            let replicas =
+                |of: &str, client: &mut RawClient| client.call(&["CLUSTER", "REPLICAS", of]).items.len();
             replicas(&first, &mut client) == 2 && replicas(&second, &mut client) == 2
         });
         let nodes = String::from_utf8(client.call(&["CLUSTER", "NODES"]).text).unwrap();
@@ -161,7 +162,8 @@ fn replicating_invalid_primary_is_rejected_without_effect() {
 fn redis_cli_creates_replicated_cluster_with_default_settings() {
     let folder = TestDir::new("redis-cli");
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
-    let nodes: Vec<TestNode> = (0..6).map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &options)).collect();
+    let nodes: Vec<TestNode> =
+        (0..6).map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &options)).collect();
     let addresses: Vec<String> = nodes.iter().map(TestNode::address).collect();
     let cli = |args: &[&str]| {
         let ran = Command::new(binary::installed("redis-cli")).args(args).output().unwrap();

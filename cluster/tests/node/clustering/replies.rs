@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
 
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 
 /// A reply's shape: its types, common sizes and field names. The values differ between the servers.
 fn shape(frame: &RawFrame) -> String {

@@ -4,7 +4,9 @@ use std::fs;
 use std::process::Command;
 
 use rustidocs_runtime::testing::node::{ServerBinary, TLS_PORT};
-use rustidocs_runtime::testing::{Certificates, Cluster, TestNode, TestDir, BlockingConnection, binary, wait};
+use rustidocs_runtime::testing::{
+    BlockingConnection, Certificates, Cluster, TestDir, TestNode, binary, wait,
+};
 
 fn query(node: &TestNode, line: &str) -> String {
     let words: Vec<&str> = line.split(' ').collect();
@@ -46,7 +48,8 @@ fn tls_cluster_fails_over_and_keeps_saved_writes() {
     assert_eq!(reader.read().elements().unwrap()[2].as_bytes(), Some(&news[..]));
 
     cluster.node_mut(0).kill();
-    let set = |wire: &mut BlockingConnection| wire.call(&["SET", &format!("{{{key}}}:after"), "after"]).is_ok();
+    let set =
+        |wire: &mut BlockingConnection| wire.call(&["SET", &format!("{{{key}}}:after"), "after"]).is_ok();
     let mut replica = cluster.node(3).wire();
     wait::until("the replica takes over", || set(&mut replica));
     assert_eq!(replica.call(&["GET", &key]).as_str(), Some("saved"));

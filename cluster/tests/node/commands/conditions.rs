@@ -1,6 +1,6 @@
 //! Writes conditional on the current value: `SET … IFEQ` and its variants, DELIFEQ, DELEX, DIGEST.
 
-use rustidocs_runtime::testing::{TestNode, TestDir, binary};
+use rustidocs_runtime::testing::{TestDir, TestNode, binary};
 
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;

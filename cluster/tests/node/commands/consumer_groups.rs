@@ -6,7 +6,7 @@ use std::fs;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, binary, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{self, info, raw, tag_at};
@@ -14,8 +14,8 @@ use crate::commands::databases::check;
 use crate::conformance::scripts::assert_matches_redis;
 use crate::conformance::templates::{Generator, groups};
 use crate::durability::recovery::{SAVED, kill_and_start};
-use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
-use crate::support::raw::{RawFrame, RawClient};
+use crate::replication::{primary, replica_of, rewrite, wait_in_sync};
+use crate::support::raw::{RawClient, RawFrame};
 use crate::support::redis_data::is_valkey;
 use crate::support::server::TestServer;
 
@@ -52,7 +52,7 @@ fn clear_times(frame: &mut RawFrame) {
             frame.items[at].text.clear();
         }
     }
-    frame.items.iter_mut().for_each(timeless);
+    frame.items.iter_mut().for_each(clear_times);
 }
 
 /// Debian's Redis 7.0 creates a consumer only when it gets an entry, and miscounts `entries-read` after a

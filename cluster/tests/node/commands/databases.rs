@@ -10,7 +10,7 @@ use shared::slot::Slot;
 use crate::clustering::proxy::{raw, tag_at};
 use crate::conformance::scripts::assert_matches_redis;
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
+use crate::replication::{primary, replica_of, rewrite, wait_in_sync};
 use crate::resharding::manual::id;
 use crate::support::contents::contents;
 use crate::support::raw::RawClient;

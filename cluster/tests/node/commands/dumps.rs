@@ -1,9 +1,9 @@
 //! DUMP and RESTORE: values round-trip through their serialized form, on the same node or another.
 
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::test_dir::TestDir;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
 
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 
 /// Commands that create a key of every type, small and large, each with a command that reads it.
 fn samples() -> Vec<(Vec<String>, &'static str)> {
@@ -46,7 +46,8 @@ fn items(answer: RawFrame) -> Vec<String> {
 #[test]
 fn every_type_restores_from_dump_on_any_node() {
     let folder = TestDir::new("dumps");
-    let nodes = [0, 1].map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "yes"]));
+    let nodes =
+        [0, 1].map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "yes"]));
     let [mut here, mut there] = [raw(&nodes[0]), raw(&nodes[1])];
     for (makes, reads) in samples() {
         here.cmd("DEL key");

@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::{TestNode, TestDir, binary, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
 
 use crate::conformance::templates::{Generator, geo, valkey};
 use crate::durability::recovery::kill_and_start;
-use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
+use crate::replication::{primary, replica_of, rewrite, wait_in_sync};
 use crate::resharding::manual::{id, tag_below};
 use crate::support::contents::contents;
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 use crate::support::server::TestServer;
 
 /// Sets up the keys for each row of [`REPLIES`].
@@ -206,7 +206,10 @@ fn expired_field_is_never_returned_even_before_reclaim() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for question in 0..50 {
-        send_all(&mut client, "HSET h stays 1; HSETEX h PX 1 FIELDS 2 a 1 b 2; HSETEX gone PX 1 FIELDS 1 a 1");
+        send_all(
+            &mut client,
+            "HSET h stays 1; HSETEX h PX 1 FIELDS 2 a 1 b 2; HSETEX gone PX 1 FIELDS 1 a 1",
+        );
         let set = Instant::now();
         while set.elapsed() < Duration::from_millis(3) {
             std::hint::spin_loop();

@@ -2,10 +2,10 @@
 //! estimate.
 
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 
 use crate::durability::recovery::kill_and_start;
-use crate::replication::{wait_in_sync, primary, replica_of, assert_same_data};
+use crate::replication::{assert_same_data, primary, replica_of, wait_in_sync};
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 

@@ -3,12 +3,12 @@
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{self, raw, tag_at};
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::replication::{wait_in_sync, primary, replica_of, rewrite, assert_same_data};
+use crate::replication::{assert_same_data, primary, replica_of, rewrite, wait_in_sync};
 use crate::support::contents::contents;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;

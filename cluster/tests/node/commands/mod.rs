@@ -1,5 +1,6 @@
 //! Command families, beyond what the random comparison with Redis covers.
 
+mod blocking;
 mod conditions;
 mod consumer_groups;
 pub(crate) mod databases;
@@ -11,4 +12,3 @@ mod notifications;
 mod scan;
 mod sort;
 mod transactions;
-mod blocking;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 
 use crate::conformance::templates::{Generator, collections, geo, strings};
 use crate::replication;
@@ -31,7 +31,8 @@ struct ObservedServer {
 impl ObservedServer {
     fn start(program: ServerBinary, folder: &TestDir, classes: &str) -> ObservedServer {
         let node = TestNode::start_in(program, folder.path(), &["--notify-keyspace-events", classes]);
-        let (client, mut listener) = (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));
+        let (client, mut listener) =
+            (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));
         listener.cmd("PSUBSCRIBE __key*");
         ObservedServer { client, listener, _node: node }
     }
@@ -59,8 +60,8 @@ impl ObservedServer {
 
 fn assert_events_match(templates: &'static str, classes: &str) {
     let folder = TestDir::new("notifications");
-    let [mut ours, mut redis] =
-        [ServerBinary::Ours, ServerBinary::Redis].map(|program| ObservedServer::start(program, &folder, classes));
+    let [mut ours, mut redis] = [ServerBinary::Ours, ServerBinary::Redis]
+        .map(|program| ObservedServer::start(program, &folder, classes));
     let seed = random_u64();
     println!("seed {seed}");
     let mut generator = Generator::new(seed, templates);

@@ -5,7 +5,7 @@ use rustidocs_runtime::testing::wait;
 
 use crate::commands::databases::check;
 use crate::conformance::scripts::assert_matches_redis;
-use crate::replication::{primary, replica_of, assert_same_data};
+use crate::replication::{assert_same_data, primary, replica_of};
 use crate::support::server::TestServer;
 
 #[test]

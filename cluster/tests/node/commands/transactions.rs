@@ -3,7 +3,7 @@
 use rustidocs_runtime::testing::wait;
 use std::time::{Duration, Instant};
 
-use crate::conformance::scripts::{assert_matches_redis, assert_each_matches_redis};
+use crate::conformance::scripts::{assert_each_matches_redis, assert_matches_redis};
 use crate::support::server::TestServer;
 
 #[test]

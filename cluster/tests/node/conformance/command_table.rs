@@ -1,10 +1,10 @@
 //! COMMAND replies and arity errors.
 
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 use std::collections::BTreeMap;
 
 use crate::conformance::scripts::assert_matches_redis;
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 use crate::support::server::TestServer;
 
 /// Prose fields, for which we have our own wording.
@@ -31,7 +31,7 @@ fn normalize(frame: &RawFrame) -> String {
             let told = frame.items.chunks(2).filter(|pair| !TEXTS.contains(&&*text(&pair[0])));
             told.map(|pair| format!("{} {}", text(&pair[0]), normalize(&pair[1]))).collect()
         }
-        _ => frame.items.iter().map(normal).collect(),
+        _ => frame.items.iter().map(normalize).collect(),
     };
     if matches!(frame.kind, '%' | '~') {
         items.sort();

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use cluster::config::names::{self, SupportLevel, ROWS};
+use cluster::config::names::{self, ROWS, SupportLevel};
 use cluster::server::command::table;
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 
 use crate::replication::primary;
 use crate::support::raw::RawClient;
@@ -65,8 +65,10 @@ fn missing(valkey: &Names, has: impl Fn(&str) -> bool) -> Vec<(String, &'static 
 }
 
 fn commands() -> String {
-    let (valkey, ours) =
-        (valkey_section("commands"), countable_commands(&table::row_names().map(str::to_owned).collect::<Vec<_>>()));
+    let (valkey, ours) = (
+        valkey_section("commands"),
+        countable_commands(&table::row_names().map(str::to_owned).collect::<Vec<_>>()),
+    );
     let shown = |name: &str| name.replace('|', " ").to_uppercase();
     let missing = missing(&valkey, |name| ours.contains(name));
     let groups = ours.iter().map(|name| {

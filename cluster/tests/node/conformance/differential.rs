@@ -5,10 +5,10 @@
 //! commands. `DIFFERENTIAL_KEY` prints the commands on one key.
 
 use crate::conformance::templates::{Generator, collections, geo, sorting, strings};
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 use std::collections::BTreeMap;
 use std::thread;
 use std::time::Duration;
@@ -255,7 +255,10 @@ fn stored_difference_is_encoded_by_remaining_members() {
 fn pair(folder: &TestDir, resp3: bool) -> (TestNode, TestNode, ClientPair) {
     let ours = TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "no"]);
     let redis = TestNode::redis(folder.path(), &[]);
-    let pair = ClientPair { ours: RawClient::connect(ours.port(), resp3), redis: RawClient::connect(redis.port(), resp3) };
+    let pair = ClientPair {
+        ours: RawClient::connect(ours.port(), resp3),
+        redis: RawClient::connect(redis.port(), resp3),
+    };
     (ours, redis, pair)
 }
 
@@ -302,7 +305,8 @@ fn random_collection_commands_match_redis_in_resp3() {
 
 #[test]
 fn random_geo_commands_match_redis() {
-    let resp3 = env_number("DIFFERENTIAL_RESP").map_or(random_u64().is_multiple_of(2), |version| version == 3);
+    let resp3 =
+        env_number("DIFFERENTIAL_RESP").map_or(random_u64().is_multiple_of(2), |version| version == 3);
     println!("DIFFERENTIAL_RESP={}", 2 + u8::from(resp3));
     run(&GEO, resp3);
 }

@@ -12,7 +12,7 @@
 //! argument.
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 use std::collections::BTreeMap;
 
 use crate::support::raw::RawClient;
@@ -46,14 +46,16 @@ fn replies(node: &TestNode, script: &str) -> Vec<String> {
         .map(|line| {
             let mut words: Vec<_> =
                 line.split_whitespace().map(|word| if word == "''" { "" } else { word }).collect();
-            let client = clients.entry(words.remove(0)).or_insert_with(|| RawClient::connect(node.port(), false));
+            let client =
+                clients.entry(words.remove(0)).or_insert_with(|| RawClient::connect(node.port(), false));
             format!("{line} → {}", step(client, &words))
         })
         .collect()
 }
 
 fn step(client: &mut RawClient, words: &[&str]) -> String {
-    let told = |client: &mut RawClient| client.try_read().map_or("closed".to_owned(), |frame| format!("{frame:?}"));
+    let told =
+        |client: &mut RawClient| client.try_read().map_or("closed".to_owned(), |frame| format!("{frame:?}"));
     match words {
         ["<"] => told(client),
         ["gone"] => {

@@ -5,10 +5,10 @@
 //! replays a seed.
 
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 use rustidocs_runtime::time::now_ms;
 use std::collections::BTreeMap;
 
@@ -97,7 +97,8 @@ impl Fixture {
 
 fn run(templates: &'static str) {
     let folder = TestDir::new("side-effects");
-    let [mut ours, mut redis] = [ServerBinary::Ours, ServerBinary::Redis].map(|program| Fixture::start(program, &folder));
+    let [mut ours, mut redis] =
+        [ServerBinary::Ours, ServerBinary::Redis].map(|program| Fixture::start(program, &folder));
     let seed = std::env::var("DIFFERENTIAL_SEED").map_or_else(|_| random_u64(), |text| text.parse().unwrap());
     println!("DIFFERENTIAL_SEED={seed}");
     let (mut generator, mut rng) = (Generator::new(seed, templates), Rng::from_seed(seed));

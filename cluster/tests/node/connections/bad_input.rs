@@ -92,7 +92,12 @@ fn invalid_resp_gets_redis_error_and_closes_connection() {
         (b"GET \"unbalanced\r\n", "unbalanced quotes in request"),
         (b"GET 'a'b\r\n", "unbalanced quotes in request"),
     ] {
-        assert_eq!(node.replies_to(bytes), [format!("-ERR Protocol error: {said}")], "{}", bytes.escape_ascii());
+        assert_eq!(
+            node.replies_to(bytes),
+            [format!("-ERR Protocol error: {said}")],
+            "{}",
+            bytes.escape_ascii()
+        );
     }
     let long = "x".repeat(70_000);
     assert_eq!(node.replies_to(long.as_bytes()), ["-ERR Protocol error: too big inline request"]);
@@ -103,8 +108,8 @@ fn invalid_resp_gets_redis_error_and_closes_connection() {
 #[test]
 fn requests_before_protocol_error_get_replies() {
     let mut node = Fixture::start(&[]);
-    let answers =
-        node.replies_to(b"PING\r\n*1\r\n$4\r\nPING\r\n\r\n*0\r\nSET k \"a b\"\r\nGET k\r\n*1\r\n+\r\nGET k\r\n");
+    let answers = node
+        .replies_to(b"PING\r\n*1\r\n$4\r\nPING\r\n\r\n*0\r\nSET k \"a b\"\r\nGET k\r\n*1\r\n+\r\nGET k\r\n");
     assert_eq!(answers, ["+PONG", "+PONG", "+OK", "$a b", "-ERR Protocol error: expected '$', got '+'"]);
 }
 

@@ -1,6 +1,6 @@
 //! Valkey's additions to CLIENT: LIST and KILL filters, and CAPA.
 
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 
 use crate::replication::{primary, replica_of};
 use crate::support::raw::RawClient;

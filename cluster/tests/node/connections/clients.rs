@@ -1,7 +1,7 @@
 //! CLIENT and related commands: the list of clients, and the effects of one client on another.
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 use std::time::{Duration, Instant};
 
 use crate::conformance::scripts::assert_matches_redis;
@@ -100,7 +100,8 @@ fn reply_on_off_and_skip_work_in_any_order() {
         &["SUBSCRIBE c", "UNSUBSCRIBE c"],
     ];
     let folder = TestDir::new("replies");
-    let nodes = [ServerBinary::Ours, ServerBinary::Redis].map(|program| TestNode::start_in(program, folder.path(), &[]));
+    let nodes = [ServerBinary::Ours, ServerBinary::Redis]
+        .map(|program| TestNode::start_in(program, folder.path(), &[]));
     for resp3 in [false, true] {
         let mut clients = nodes.each_ref().map(|node| RawClient::connect(node.port(), resp3));
         for number in 0..steps.len().pow(3) {

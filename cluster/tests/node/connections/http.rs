@@ -4,7 +4,7 @@ use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Certificates, TestNode, TestDir, ports, wait};
+use rustidocs_runtime::testing::{Certificates, TestDir, TestNode, ports, wait};
 
 use crate::clustering::proxy::{info, raw, tag_at};
 use crate::support::server::TestServer;

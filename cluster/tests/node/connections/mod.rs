@@ -7,5 +7,5 @@ pub(crate) mod http;
 mod passwords;
 mod tls;
 mod unix_socket;
-mod users;
 mod user_persistence;
+mod users;

@@ -43,7 +43,10 @@ fn reveals_nothing_before_auth() {
 
 #[test]
 fn auth_reports_when_no_password_is_set() {
-    assert_matches_redis(&[], "a AUTH secret\na AUTH default anything\na GET k\na HELLO 4\na HELLO x\na HELLO 2 NOSUCH");
+    assert_matches_redis(
+        &[],
+        "a AUTH secret\na AUTH default anything\na GET k\na HELLO 4\na HELLO x\na HELLO 2 NOSUCH",
+    );
 }
 
 #[test]

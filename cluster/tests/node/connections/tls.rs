@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Command, Output};
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Certificates, TestNode, Process, TestDir, binary, ports, wait};
+use rustidocs_runtime::testing::{Certificates, Process, TestDir, TestNode, binary, ports, wait};
 
 /// A node with a TLS port, and the CA that issued its certificate.
 struct TlsNode {
@@ -22,7 +22,8 @@ impl TlsNode {
         let (port, authority) = (ports::free_port().to_string(), certificates.authority());
         let tls = ["--appendonly", "no", "--tls-port", &port, "--tls-ca-cert-file", &authority];
         let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key];
-        let node = TestNode::start_in(ServerBinary::Ours, folder.path(), &[&tls[..], &files, options].concat());
+        let node =
+            TestNode::start_in(ServerBinary::Ours, folder.path(), &[&tls[..], &files, options].concat());
         TlsNode { node, port, certificates, folder }
     }
 
@@ -127,7 +128,8 @@ fn client_certificates_can_be_optional_or_ignored() {
 fn certificate_is_reloaded_without_restart() {
     let encrypted = TlsNode::start(&["--tls-auth-clients", "no"]);
     let (old, path) = (encrypted.certificates.authority(), encrypted.certificates.path("node.crt"));
-    let pings = |authority: &str| output_text(&encrypted.redis_cli(&["--cacert", authority], &["PING"])) == "PONG\n";
+    let pings =
+        |authority: &str| output_text(&encrypted.redis_cli(&["--cacert", authority], &["PING"])) == "PONG\n";
     assert!(pings(&old));
 
     // The files hold a new certificate, and CONFIG SET sets the same paths again.

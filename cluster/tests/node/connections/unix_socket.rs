@@ -35,7 +35,11 @@ fn socket_works_like_tcp_and_does_not_outlive_node() {
 
     let folder = TestDir::new("second");
     let mut second = Command::new("timeout");
-    second.arg("20").arg(binary::workspace_binary(binary::NODE)).args(["--port", "0", "--dir"]).arg(folder.path());
+    second
+        .arg("20")
+        .arg(binary::workspace_binary(binary::NODE))
+        .args(["--port", "0", "--dir"])
+        .arg(folder.path());
     let ended = second.arg("--unixsocket").arg(&socket).output().unwrap();
     assert!(String::from_utf8_lossy(&ended.stderr).contains("Unix listening socket"), "{ended:?}");
 

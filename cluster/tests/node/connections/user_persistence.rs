@@ -4,11 +4,11 @@ use std::fs;
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 
 use crate::clustering::proxy::{info, raw};
 use crate::connections::users::expect;
-use crate::replication::{primary, replica_of, rewrite, assert_same_data};
+use crate::replication::{assert_same_data, primary, replica_of, rewrite};
 
 #[track_caller]
 fn assert_users(node: &TestNode, names: &str) {

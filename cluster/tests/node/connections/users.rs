@@ -259,7 +259,11 @@ fn users_load_from_file_and_invalid_file_has_no_effect() {
     server.node.start();
     let mut client = server.connect();
     expect(&mut client, "AUTH ana one\nACL USERS → *[$ana, $cleo, $default]");
-    assert!(fs::read_to_string(server.node.log_path()).unwrap().contains("override the configuration for this user"));
+    assert!(
+        fs::read_to_string(server.node.log_path())
+            .unwrap()
+            .contains("override the configuration for this user")
+    );
     expect(
         &mut client,
         "ACL LOAD\nACL USERS → *[$ana, $ben, $default]\nACL SETUSER cleo &x\nACL SAVE\nACL LOAD",
@@ -275,8 +279,17 @@ fn users_load_from_file_and_invalid_file_has_no_effect() {
 
 #[test]
 fn requirepass_changes_only_default_user_password() {
-    let mut server =
-        TestServer::start(&["--appendonly", "yes", "--requirepass", "one", "--user", "ana", "on", ">a", "+ping"]);
+    let mut server = TestServer::start(&[
+        "--appendonly",
+        "yes",
+        "--requirepass",
+        "one",
+        "--user",
+        "ana",
+        "on",
+        ">a",
+        "+ping",
+    ]);
     expect(
         &mut server.connect(),
         "AUTH ana a

@@ -149,7 +149,8 @@ fn unwritable_directory_is_named_in_startup_error() {
     for dir in [Path::new("/proc/sys"), &file] {
         let args =
             ["--port", "0", "--bind", "127.0.0.1", "--appendonly", "yes", "--dir", dir.to_str().unwrap()];
-        let mut process = Process::spawn(&binary::workspace_binary(binary::NODE), &args, &folder.path().join("log"));
+        let mut process =
+            Process::spawn(&binary::workspace_binary(binary::NODE), &args, &folder.path().join("log"));
         assert!(!process.wait().success());
         let said = process.log();
         assert!(said.contains(dir.to_str().unwrap()) && !said.contains("panicked"), "{said}");

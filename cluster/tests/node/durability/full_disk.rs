@@ -2,7 +2,7 @@
 //!
 //! The test sets a file size limit (RLIMIT_FSIZE) on the running node, so writes fail as on a full disk.
 
-use rustidocs_runtime::testing::{Process, TestDir, BlockingConnection, binary, ports, wait};
+use rustidocs_runtime::testing::{BlockingConnection, Process, TestDir, binary, ports, wait};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use std::path::Path;
 
@@ -21,7 +21,9 @@ fn start(folder: &Path, port: u16, fsync: &str) -> Process {
         vec!["-c", "trap '' XFSZ; exec \"$@\"", "sh", &node, "--port", &port_text, "--bind", "127.0.0.1"];
     args.extend(["--dir", &dir, "--appendonly", "yes", "--appendfsync", fsync]);
     let mut process = Process::spawn(Path::new("/bin/sh"), &args, &folder.join("log"));
-    process.wait_ready(|| BlockingConnection::try_connect(port).and_then(|mut wire| wire.try_call(&["PING"])).is_some());
+    process.wait_ready(|| {
+        BlockingConnection::try_connect(port).and_then(|mut wire| wire.try_call(&["PING"])).is_some()
+    });
     process
 }
 
@@ -118,7 +120,9 @@ fn appendfsync_always_acks_only_writes_on_disk() {
 fn first_start_on_full_disk_does_not_break_next_start() {
     let folder = TestDir::new("full");
     let mut command = std::process::Command::new("/bin/sh");
-    command.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"]).arg(binary::workspace_binary(binary::NODE));
+    command
+        .args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"])
+        .arg(binary::workspace_binary(binary::NODE));
     let ended = command.args(["--port", "0", "--dir"]).arg(folder.path()).output().unwrap();
     assert!(String::from_utf8_lossy(&ended.stderr).contains("File too large"), "{ended:?}");
     let port = ports::free_port();

@@ -2,5 +2,5 @@
 
 mod broken_disk;
 mod full_disk;
-pub(crate) mod recovery;
 mod multi_slot;
+pub(crate) mod recovery;

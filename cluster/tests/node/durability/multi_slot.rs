@@ -11,7 +11,7 @@ use shared::slot::Slot;
 
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::durability::recovery::kill_and_start;
-use crate::replication::{wait_in_sync, primary, replica_of, rewrite, assert_same_data};
+use crate::replication::{assert_same_data, primary, replica_of, rewrite, wait_in_sync};
 use crate::support::contents::contents;
 use crate::support::load::StopGuard;
 use crate::support::raw::RawClient;

@@ -257,11 +257,7 @@ fn start_corrupted(server: &mut TestServer) -> String {
     let mut client = server.connect();
     for refused in ["GET {t}0", "SET {t}0 x", "MGET other {t}0", "DBSIZE", "SCAN 0", "FLUSHALL", "REPLSYNC 1"]
     {
-        assert_eq!(
-            client.cmd(refused),
-            "-DAMAGED The files for slots 15360-16383 need repair",
-            "{refused}"
-        );
+        assert_eq!(client.cmd(refused), "-DAMAGED The files for slots 15360-16383 need repair", "{refused}");
     }
     assert_eq!((client.cmd("SET other v"), client.cmd("WAITAOF 1 0 0")), ("+OK".into(), SAVED.into()));
     assert_eq!(server.info("persistence", "aof_damaged_slots"), "15360-16383");
@@ -272,7 +268,11 @@ fn start_corrupted(server: &mut TestServer) -> String {
 
 /// Runs `check` or `repair` on the node's files. Returns whether it succeeded, and its output.
 fn run_offline(task: &str, server: &TestServer) -> (bool, String) {
-    let ran = Command::new(binary::workspace_binary(binary::NODE)).arg(task).arg(server.node.dir()).output().unwrap();
+    let ran = Command::new(binary::workspace_binary(binary::NODE))
+        .arg(task)
+        .arg(server.node.dir())
+        .output()
+        .unwrap();
     (ran.status.success(), String::from_utf8(ran.stdout).unwrap())
 }
 
@@ -425,7 +425,8 @@ fn torn_tail_is_kept_when_truncation_is_disabled() {
 
 #[test]
 fn sigterm_and_shutdown_flush_everything_and_exit_cleanly() {
-    let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "no", "--pidfile", "node.pid"]);
+    let mut server =
+        TestServer::start(&["--appendonly", "yes", "--appendfsync", "no", "--pidfile", "node.pid"]);
     let pidfile = server.node.dir().join("node.pid");
     for (round, by_command) in [false, true].into_iter().enumerate() {
         assert!(pidfile.exists());

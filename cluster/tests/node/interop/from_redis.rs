@@ -5,9 +5,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use rustidocs_runtime::testing::{TestNode, TestDir, binary, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, binary, wait};
 
-use crate::replication::{wait_in_sync, primary, replica_of};
+use crate::replication::{primary, replica_of, wait_in_sync};
 use crate::support::raw::RawClient;
 use crate::support::redis_data::{
     EXPIRING_FIELDS, assert_same, describe_keys, fill, has_expiring_fields, is_valkey, run,
@@ -18,7 +18,9 @@ use crate::support::server::TestServer;
 fn list_recursively(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let mut all: Vec<_> = paths
-        .flat_map(|path| [if path.is_dir() { list_recursively(&path) } else { Vec::new() }, vec![path]].concat())
+        .flat_map(|path| {
+            [if path.is_dir() { list_recursively(&path) } else { Vec::new() }, vec![path]].concat()
+        })
         .collect();
     all.sort();
     all
@@ -27,7 +29,12 @@ fn list_recursively(folder: &Path) -> Vec<PathBuf> {
 /// Starts a node in a directory and checks that it exits with these messages.
 fn assert_startup_fails(dir: &Path, options: &[&str], words: &[&str]) {
     let mut command = Command::new("timeout");
-    command.arg("20").arg(binary::workspace_binary(binary::NODE)).args(["--port", "0", "--dir"]).arg(dir).args(options);
+    command
+        .arg("20")
+        .arg(binary::workspace_binary(binary::NODE))
+        .args(["--port", "0", "--dir"])
+        .arg(dir)
+        .args(options);
     let ended = command.output().unwrap();
     let said = String::from_utf8_lossy(&ended.stderr);
     assert!(words.iter().all(|word| said.contains(word)) && ended.status.code() == Some(1), "{said}");
@@ -78,7 +85,8 @@ fn redis_files_are_imported_once_and_left_untouched() {
         }
         let before = describe_keys(&mut theirs);
         redis.terminate();
-        let files: Vec<_> = list_recursively(redis.dir()).into_iter().map(|path| (fs::read(&path).ok(), path)).collect();
+        let files: Vec<_> =
+            list_recursively(redis.dir()).into_iter().map(|path| (fs::read(&path).ok(), path)).collect();
         let mut server = in_place_of(&redis, options);
         server.node.kill();
         server.node.start();
@@ -178,7 +186,8 @@ fn cluster_node_claims_slots_of_imported_keys() {
 #[test]
 fn redis_loads_point_in_time_snapshot() {
     let folder = TestDir::new("redis");
-    let (mut redis, server) = (TestNode::redis(folder.path(), &[]), TestServer::start(&["--io-threads", "2"]));
+    let (mut redis, server) =
+        (TestNode::redis(folder.path(), &[]), TestServer::start(&["--io-threads", "2"]));
     let mut ours = server.connect();
     fill(&mut ours);
     if is_valkey() {

@@ -2,7 +2,7 @@
 
 use crc::{CRC_64_REDIS, Crc};
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 
 use crate::support::raw::RawClient;
 use crate::support::redis_data::{
@@ -79,7 +79,8 @@ fn migrate(from: &mut RawClient, port: u16) {
 #[test]
 fn keys_migrate_from_redis_survive_a_kill_and_migrate_back() {
     let folder = TestDir::new("payloads");
-    let redis = TestNode::redis(folder.path(), &["--list-compress-depth", "1", "--sanitize-dump-payload", "yes"]);
+    let redis =
+        TestNode::redis(folder.path(), &["--list-compress-depth", "1", "--sanitize-dump-payload", "yes"]);
     let (mut server, mut theirs) =
         (TestServer::start(&["--appendonly", "yes"]), RawClient::connect(redis.port(), false));
     fill(&mut theirs);

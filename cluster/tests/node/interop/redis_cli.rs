@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::test_dir::TestDir;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
 use rustidocs_runtime::testing::{binary, wait};
 
 /// Runs redis-cli, which must succeed. Returns its output.
@@ -19,7 +19,8 @@ fn redis_cli(args: &[&str]) -> String {
 fn creates_checks_and_queries_cluster() {
     let folder = TestDir::new("redis-cli");
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
-    let nodes: Vec<TestNode> = (0..3).map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &options)).collect();
+    let nodes: Vec<TestNode> =
+        (0..3).map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &options)).collect();
     let addresses: Vec<String> = nodes.iter().map(TestNode::address).collect();
     let [a, b, c] = [&*addresses[0], &*addresses[1], &*addresses[2]];
     let created = redis_cli(&["--cluster", "create", a, b, c, "--cluster-yes"]);

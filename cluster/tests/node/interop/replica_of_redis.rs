@@ -3,12 +3,14 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::replication::{primary, replica_of, assert_same_data};
+use crate::replication::{assert_same_data, primary, replica_of};
 use crate::support::raw::RawClient;
-use crate::support::redis_data::{EXPIRING_FIELDS, assert_same, describe_keys, fill, has_expiring_fields, run};
+use crate::support::redis_data::{
+    EXPIRING_FIELDS, assert_same, describe_keys, fill, has_expiring_fields, run,
+};
 use crate::support::server::TestServer;
 
 /// Starts a redis-server that sends its snapshot without delay.
@@ -47,7 +49,8 @@ fn is_load(words: &[Vec<u8>]) -> bool {
 fn replicates_and_replaces_primary_under_load() {
     let (folder, seed) = (TestDir::new("following"), random_u64());
     println!("seed {seed}");
-    let ((redis, mut theirs), mut server) = (start_source(&folder, &["--repl-backlog-size", "64mb"]), primary());
+    let ((redis, mut theirs), mut server) =
+        (start_source(&folder, &["--repl-backlog-size", "64mb"]), primary());
     fill(&mut theirs);
     if has_expiring_fields(&mut theirs) {
         run(&mut theirs, EXPIRING_FIELDS);
@@ -119,7 +122,8 @@ fn replicates_and_replaces_primary_under_load() {
 #[test]
 fn supports_password_disk_snapshot_functions_and_pubsub() {
     let folder = TestDir::new("following");
-    let (redis, mut theirs) = start_source(&folder, &["--requirepass", "secret", "--repl-diskless-sync", "no"]);
+    let (redis, mut theirs) =
+        start_source(&folder, &["--requirepass", "secret", "--repl-diskless-sync", "no"]);
     let library =
         |name: &str| format!("#!lua name={name}\nredis.register_function('{name}', function() end)");
     run(&mut theirs, "AUTH secret | SET k v");
@@ -191,7 +195,8 @@ fn unsupported_value_aborts_import_and_names_key() {
 #[test]
 fn takeover_before_snapshot_is_rejected_once() {
     let folder = TestDir::new("following");
-    let ((redis, mut theirs), server) = (start_source(&folder, &["--repl-diskless-sync-delay", "600"]), primary());
+    let ((redis, mut theirs), server) =
+        (start_source(&folder, &["--repl-diskless-sync-delay", "600"]), primary());
     let mut ours = server.connect();
     run(&mut theirs, "SET k v");
     run(&mut ours, &format!("REPLICAOF 127.0.0.1 {}", redis.port()));

@@ -3,7 +3,7 @@
 use std::fs;
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, Process, TestDir, BlockingConnection, binary, ports, wait};
+use rustidocs_runtime::testing::{BlockingConnection, Process, TestDir, TestNode, binary, ports, wait};
 
 #[test]
 fn sentinel_promotes_replica_and_demotes_old_primary() {
@@ -17,8 +17,9 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
         path.display().to_string()
     };
     let replica_file = file("replica", format!("port {replica_port}\nreplicaof 127.0.0.1 {port}\n"));
-    let start_replica =
-        || Process::spawn(&binary::workspace_binary(binary::NODE), &[&replica_file], &folder.path().join("log"));
+    let start_replica = || {
+        Process::spawn(&binary::workspace_binary(binary::NODE), &[&replica_file], &folder.path().join("log"))
+    };
     let mut replica = start_replica();
     primary.wire().call(&["SET", "key", "kept"]);
     wait::until("the replica has it", || primary.wire().call(&["WAIT", "1", "100"]).as_int() == Some(1));
@@ -28,11 +29,12 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
     let words =
         [file("sentinel", format!("port {sentinel_port}\nbind 127.0.0.1\n{rules}")), "--sentinel".into()];
     let sentinel = Process::spawn(&binary::installed("redis-server"), &words, &folder.path().join("watch"));
-    let say = |port, words: &[&str]| Some(BlockingConnection::try_connect(port)?.try_call(words)?.to_string());
+    let say =
+        |port, words: &[&str]| Some(BlockingConnection::try_connect(port)?.try_call(words)?.to_string());
     let says = |port, words: &[&str], part: &str| say(port, words).is_some_and(|said| said.contains(part));
     wait::until("it has heard from the replica", || {
-        let replicas =
-            BlockingConnection::try_connect(sentinel_port).map(|mut it| it.call(&["SENTINEL", "REPLICAS", "ours"]));
+        let replicas = BlockingConnection::try_connect(sentinel_port)
+            .map(|mut it| it.call(&["SENTINEL", "REPLICAS", "ours"]));
         let fields = replicas.as_ref().and_then(|replicas| replicas.elements()?.first()?.elements());
         fields.is_some_and(|fields| fields.iter().any(|field| field.as_str() == Some("ok")))
     });

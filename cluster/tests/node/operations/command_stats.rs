@@ -1,7 +1,7 @@
 //! Command statistics: INFO commandstats and errorstats, SLOWLOG, CLIENT LIST.
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 use std::collections::BTreeMap;
 
 use crate::conformance::scripts::assert_each_matches_redis;
@@ -136,7 +136,10 @@ fn slow_call_of_fast_command_is_logged() {
     many.extend((0..200_000).map(|number| format!("key{number}")));
     assert_eq!(format!("{:?}", client.call(&many)), ":0");
     // The readiness PING may precede it in the log.
-    assert!(slow_log_requests(&mut client).iter().any(|entry| entry.starts_with("EXISTS key0 key1 ")), "a long request");
+    assert!(
+        slow_log_requests(&mut client).iter().any(|entry| entry.starts_with("EXISTS key0 key1 ")),
+        "a long request"
+    );
     many[0] = "SADD".to_owned();
     client.call(&many);
     assert_eq!(client.cmd("SLOWLOG RESET"), "+OK");

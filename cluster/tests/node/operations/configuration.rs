@@ -151,8 +151,10 @@ fn invalid_config_fails_startup_with_location_and_reason() {
     let output = Command::new(binary::workspace_binary(binary::NODE)).arg(&file).output().unwrap();
     let text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success() && text.contains("node.conf:3: >>> 'maxmemory \"1x\"'"), "{text}");
-    let output =
-        Command::new(binary::workspace_binary(binary::NODE)).arg(folder.path().join("none.conf")).output().unwrap();
+    let output = Command::new(binary::workspace_binary(binary::NODE))
+        .arg(folder.path().join("none.conf"))
+        .output()
+        .unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("can't open config file"));
 }
 
@@ -179,8 +181,11 @@ fn rewrite_updates_file_for_next_start() {
     fs::write(&file, format!("# ours\nport {port}\ndir {dir}\n\nmaxclients 100\ntimeout 3\n")).unwrap();
     let start = || {
         let log = folder.path().join("log");
-        let mut process =
-            rustidocs_runtime::testing::Process::spawn(&binary::workspace_binary(binary::NODE), &[&file], &log);
+        let mut process = rustidocs_runtime::testing::Process::spawn(
+            &binary::workspace_binary(binary::NODE),
+            &[&file],
+            &log,
+        );
         process.wait_ready(|| rustidocs_runtime::testing::BlockingConnection::try_connect(port).is_some());
         process
     };

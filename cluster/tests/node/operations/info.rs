@@ -2,7 +2,7 @@
 
 use rustidocs_runtime::testing::wait;
 
-use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
+use crate::replication::{primary, replica_of, rewrite, wait_in_sync};
 use crate::support::server::TestServer;
 
 #[test]

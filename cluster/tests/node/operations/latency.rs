@@ -74,8 +74,12 @@ fn latency_monitor_keeps_spikes_until_reset() {
 
 #[test]
 fn large_requests_and_replies_have_separate_logs() {
-    let server =
-        TestServer::start(&["--commandlog-request-larger-than", "200", "--commandlog-reply-larger-than", "200"]);
+    let server = TestServer::start(&[
+        "--commandlog-request-larger-than",
+        "200",
+        "--commandlog-reply-larger-than",
+        "200",
+    ]);
     let mut client = server.connect();
     client.cmd("CONFIG SET commandlog-large-request-max-len 1 commandlog-large-reply-max-len 2");
     let value = "v".repeat(300);

@@ -1,8 +1,8 @@
 //! Configuration and monitoring.
 
+mod command_stats;
 mod configuration;
 mod info;
 mod latency;
 mod monitor;
-mod command_stats;
 mod settings;

@@ -1,14 +1,15 @@
 //! MONITOR.
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
 /// Runs requests while another client monitors. Returns its output without timestamps or addresses.
 fn monitor_output(node: &TestNode, requests: &[Vec<&[u8]>]) -> Vec<String> {
-    let (mut monitor, mut client) = (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));
+    let (mut monitor, mut client) =
+        (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));
     assert_eq!(monitor.cmd("MONITOR"), "+OK");
     requests.iter().for_each(|words| drop(client.call(words)));
     client.cmd("ECHO end");
@@ -35,8 +36,8 @@ fn monitor_output_matches_redis() {
     let bytes: Vec<u8> = (0..=255).collect();
     requests.push(vec![b"SET", b"", &bytes]);
     let folder = TestDir::new("monitor");
-    let [ours, redis] =
-        [ServerBinary::Ours, ServerBinary::Redis].map(|it| monitor_output(&TestNode::start_in(it, folder.path(), &[]), &requests));
+    let [ours, redis] = [ServerBinary::Ours, ServerBinary::Redis]
+        .map(|it| monitor_output(&TestNode::start_in(it, folder.path(), &[]), &requests));
     assert_eq!(ours, redis);
     assert_eq!(ours[0], r#"[0 client] "SET" "k" "v""#);
     assert!(ours.len() > 15 && !ours.concat().contains("secret"), "{ours:?}");

@@ -7,9 +7,9 @@ use std::path::Path;
 use std::process::Command;
 
 use cluster::config::kind::SettingKind;
-use cluster::config::names::{Mutability, SupportLevel, ROWS, SettingSpec};
+use cluster::config::names::{Mutability, ROWS, SettingSpec, SupportLevel};
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, BlockingConnection, binary, ports, wait};
+use rustidocs_runtime::testing::{BlockingConnection, TestDir, TestNode, binary, ports, wait};
 
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
@@ -224,7 +224,8 @@ fn harmless_unsupported_values_warn_at_startup_and_fail_later() {
         let SettingSpec(name, _, default, change, SupportLevel::Idle(reason)) = row else { continue };
         assert!(log.contains(&format!("'{name}' is left unchanged: {reason}")), "{name}: {log}");
         assert_eq!(format!("{:?}", client.call(&["CONFIG", "GET", name]).items[1]), format!("${default}"));
-        let refused = format!("{:?}", client.call(&["CONFIG", "SET", name, &non_default_value(row).join(" ")]));
+        let refused =
+            format!("{:?}", client.call(&["CONFIG", "SET", name, &non_default_value(row).join(" ")]));
         let why = if *change == Mutability::Live { reason } else { "can't set immutable config" };
         assert!(refused.ends_with(&format!("'{name}') - {why}")), "{refused}");
         if *change == Mutability::Live {
@@ -236,8 +237,9 @@ fn harmless_unsupported_values_warn_at_startup_and_fail_later() {
 #[test]
 fn tuning_knobs_are_accepted_and_read_back() {
     let knobs: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, SupportLevel::Tuning(_))).collect();
-    let option =
-        |row: &&SettingSpec| [vec![format!("--{}", row.0)], non_default_value(row).into_iter().map(str::to_owned).collect()];
+    let option = |row: &&SettingSpec| {
+        [vec![format!("--{}", row.0)], non_default_value(row).into_iter().map(str::to_owned).collect()]
+    };
     let options: Vec<String> = knobs.iter().flat_map(option).flatten().collect();
     let started = TestServer::start(&options.iter().map(String::as_str).collect::<Vec<_>>());
     let changed = TestServer::start(&[]);
@@ -267,7 +269,11 @@ fn unsupported_values_that_matter_are_rejected() {
     for row in ROWS {
         let SettingSpec(name, _, _, change, SupportLevel::Missing(reason)) = row else { continue };
         let mut command = Command::new(binary::workspace_binary(binary::NODE));
-        let ended = command.args(["--port", "0", &format!("--{name}")]).args(non_default_value(row)).output().unwrap();
+        let ended = command
+            .args(["--port", "0", &format!("--{name}")])
+            .args(non_default_value(row))
+            .output()
+            .unwrap();
         let text = String::from_utf8_lossy(&ended.stderr).into_owned();
         assert!(!ended.status.success() && text.contains(*reason), "{name}: {text}");
         if *change == Mutability::Live {

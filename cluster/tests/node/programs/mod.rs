@@ -13,7 +13,7 @@ mod failover;
 mod nightly;
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Cluster, TestNode, TestDir, binary};
+use rustidocs_runtime::testing::{Cluster, TestDir, TestNode, binary};
 
 use client::ClientProcess;
 

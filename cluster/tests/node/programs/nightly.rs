@@ -3,8 +3,8 @@
 
 use rustidocs_runtime::testing::node::ServerBinary;
 
-use super::failover::{self, LONG_STALL, JobQueue, SHORT_STALL};
-use super::{run_in_both_modes, run_standalone, run_on_cluster};
+use super::failover::{self, JobQueue, LONG_STALL, SHORT_STALL};
+use super::{run_in_both_modes, run_on_cluster, run_standalone};
 
 #[test]
 fn bullmq_runs_flows_and_job_schedulers() {

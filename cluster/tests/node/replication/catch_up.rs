@@ -7,12 +7,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::{cases, wait};
 use shared::limits::RANGES;
 use shared::slot::Slot;
 
-use crate::replication::{wait_in_sync, primary, ranges_received, replica_of, rewrite, assert_same_data};
+use crate::replication::{assert_same_data, primary, ranges_received, replica_of, rewrite, wait_in_sync};
 use crate::support::contents::contents;
 use crate::support::load::StopGuard;
 use crate::support::raw::RawClient;
@@ -266,7 +266,9 @@ fn killing_replica_during_catch_up_loses_no_quorum_writes() {
         let writer = scope.spawn(|| write_at_quorum(port, &keys[..50], &stop));
         for kill in 0..kills {
             cluster.node_mut(3).kill();
-            wait::until("it is taken out of the set", || info_field(cluster.node(0), "in_sync_copies") == "1");
+            wait::until("it is taken out of the set", || {
+                info_field(cluster.node(0), "in_sync_copies") == "1"
+            });
             // All logs grow, and are rewritten.
             let lines: Vec<String> = keys
                 .iter()

@@ -4,7 +4,7 @@
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-use crate::replication::{wait_in_sync, primary, replica_of, assert_same_data};
+use crate::replication::{assert_same_data, primary, replica_of, wait_in_sync};
 use crate::support::server::TestServer;
 
 /// A replication frame: type, length, payload.

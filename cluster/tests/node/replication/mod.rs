@@ -12,7 +12,7 @@ use std::thread;
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir, wait};
+use rustidocs_runtime::testing::{TestDir, TestNode, wait};
 
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::support::contents::contents;
@@ -338,9 +338,7 @@ fn empty_or_stale_primary_does_not_wipe_replica() {
     primary.node.start();
     let refused = |replica: &TestServer| {
         wait::until("the replica refuses", || {
-            replica
-                .info("replication", "master_link_trouble")
-                .contains("the primary is missing data")
+            replica.info("replication", "master_link_trouble").contains("the primary is missing data")
         });
         assert_eq!(replica.connect().cmd("GET precious"), "$1");
     };
@@ -364,9 +362,7 @@ fn empty_or_stale_primary_does_not_wipe_replica() {
     primary.node.start();
     primary.connect().cmd(&format!("SET precious {}", "x".repeat(100)));
     wait::until("the replica refuses", || {
-        replica
-            .info("replication", "master_link_trouble")
-            .contains("the primary is missing data")
+        replica.info("replication", "master_link_trouble").contains("the primary is missing data")
     });
     assert_eq!(replica.connect().cmd("GET precious"), "$2");
     // An administrator can still force it to follow.

@@ -172,7 +172,8 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
 
 #[test]
 fn migrating_slot_replies_match_redis() {
-    let (redis, ours) = (migrate_slot_manually(ServerBinary::Redis), migrate_slot_manually(ServerBinary::Ours));
+    let (redis, ours) =
+        (migrate_slot_manually(ServerBinary::Redis), migrate_slot_manually(ServerBinary::Ours));
     let differences: Vec<String> = redis
         .iter()
         .zip(&ours)

@@ -192,7 +192,8 @@ fn redis_cli_adds_a_primary_and_its_replica_and_rebalances_onto_them() {
     for key in &keys {
         assert!(cluster.node(cluster.owner_of(key)).wire().call(&["SET", key, key]).is_ok());
     }
-    let (new, replica) = (cluster.add_unjoined_node(ServerBinary::Ours), cluster.add_unjoined_node(ServerBinary::Ours));
+    let (new, replica) =
+        (cluster.add_unjoined_node(ServerBinary::Ours), cluster.add_unjoined_node(ServerBinary::Ours));
     let [first, added, follower] = [0, new, replica].map(|node| cluster.node(node).address());
     run(&["add-node", &added, &first]);
     wait_for_agreement(&first);

@@ -155,7 +155,8 @@ fn released_slot_stays_released_after_crash_or_failover() {
     let asked = source.call(&["GET", &tag_below(5_000).0]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
     assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-    let stays = |node: &mut BlockingConnection| node.call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).to_string();
+    let stays =
+        |node: &mut BlockingConnection| node.call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).to_string();
     let refused = stays(&mut source);
     assert!(refused.starts_with(&format!("ERR Slot {slot} was handed over to node {to_id}")), "{refused}");
     // This command returns once the copies know which key has moved.

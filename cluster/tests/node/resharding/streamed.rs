@@ -11,14 +11,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::process::Process;
 use rustidocs_runtime::testing::{binary, wait};
 use shared::slot::Slot;
 
 use crate::support::contents::contents;
 use crate::support::load::StopGuard;
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 
 fn raw(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
@@ -324,10 +324,7 @@ fn invalid_migration_is_rejected_without_effect() {
     assert_eq!(offer(&format!("1 {name} {name} 0-5")), format!("-ERR Unknown node {name}"));
     let not_theirs = "-ERR Hash slot 9000 is not served by the source node";
     assert_eq!(offer(&format!("1 {name} {} 9000", ids[0])), not_theirs);
-    assert_eq!(
-        offer(&format!("1 {name} {} 0-16384", ids[0])),
-        "-ERR slots must be comma-separated ranges"
-    );
+    assert_eq!(offer(&format!("1 {name} {} 0-16384", ids[0])), "-ERR slots must be comma-separated ranges");
     assert_eq!(raw(cluster.node(0)).cmd("CLUSTER SLOTS"), before);
     assert_eq!(raw(cluster.node(0)).cmd("CLUSTER GETSLOTMIGRATIONS"), "*[]");
     let alone = crate::support::server::TestServer::start(&[]);
@@ -368,10 +365,7 @@ fn rebalance_adds_node_spreads_slots_and_drains_leaving_node() {
         let owner = cluster.node(cluster.owner_of(key));
         assert_eq!(raw(owner).call(&["SET", key, key]).text, b"OK");
     }
-    assert_eq!(
-        rebalance(&cluster, &[]),
-        (true, "3 primaries, already balanced: nothing to move\n".into())
-    );
+    assert_eq!(rebalance(&cluster, &[]), (true, "3 primaries, already balanced: nothing to move\n".into()));
     let new = cluster.add_unjoined_node(ServerBinary::Ours);
     let address = cluster.node(new).address();
     let (planned, said) = rebalance(&cluster, &["--add", &address, "--plan"]);
@@ -386,7 +380,8 @@ fn rebalance_adds_node_spreads_slots_and_drains_leaving_node() {
     assert!(bar.last().is_some_and(|line| line.starts_with("100 %  4096 of")), "{said}");
     assert_eq!(slot_counts(&cluster), [4_096; 4]);
     let (drained, said) = rebalance(&cluster, &["--drain", &cluster.node(1).address()]);
-    let leaves = format!("{} no longer owns any slots and can be removed: CLUSTER FORGET", cluster.node(1).address());
+    let leaves =
+        format!("{} no longer owns any slots and can be removed: CLUSTER FORGET", cluster.node(1).address());
     assert!(drained && said.contains(&leaves), "{said}");
     let mut slots = slot_counts(&cluster);
     slots.sort_unstable();
@@ -414,8 +409,11 @@ fn interrupted_rebalance_keeps_progress_and_moves_the_rest() {
         assert_eq!(raw(cluster.node(cluster.owner_of(key))).call(&["SET", key, key]).text, b"OK");
     }
     let args = ["rebalance", "--cluster", &cluster.node(0).address()];
-    let mut run =
-        Process::spawn(&binary::workspace_binary(binary::NODE), &args, &cluster.dir().path().join("rebalance"));
+    let mut run = Process::spawn(
+        &binary::workspace_binary(binary::NODE),
+        &args,
+        &cluster.dir().path().join("rebalance"),
+    );
     wait::until("some have moved", || run.log().contains(" of 5461 slots  "));
     cluster.node(new).process().unwrap().pause();
     run.interrupt();
@@ -446,8 +444,11 @@ fn next_run_resumes_interrupted_rebalance() {
     // The new node is unresponsive, leaving time to interrupt the run.
     cluster.node(new).process().unwrap().pause();
     let args = ["rebalance", "--cluster", &cluster.node(0).address()];
-    let mut run =
-        Process::spawn(&binary::workspace_binary(binary::NODE), &args, &cluster.dir().path().join("rebalance"));
+    let mut run = Process::spawn(
+        &binary::workspace_binary(binary::NODE),
+        &args,
+        &cluster.dir().path().join("rebalance"),
+    );
     let states = || [state(cluster.node(0)), state(cluster.node(1))];
     wait::until("it has begun", || states().contains(&"connecting".to_owned()));
     run.interrupt();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 
 /// Every key with its type, expiry and value. Unordered values are sorted. Keys that expire during the call
 /// are omitted.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rustidocs_runtime::testing::binary;
 
 use crate::support::contents::contents;
-use crate::support::raw::{RawFrame, RawClient};
+use crate::support::raw::{RawClient, RawFrame};
 
 /// The databases that tests use.
 const DATABASES: [&str; 2] = ["0", "3"];

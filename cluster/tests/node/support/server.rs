@@ -1,7 +1,7 @@
 //! A standalone node with its own directory.
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{TestNode, TestDir};
+use rustidocs_runtime::testing::{TestDir, TestNode};
 
 use crate::support::raw::RawClient;
 

@@ -7,11 +7,11 @@ use std::pin::Pin;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
+use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::Access;
-use rustidocs_document::update::{UpdateLimits, UpdateChunks};
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, OpenedDocument};
-use rustidocs_runtime::client::{Client, ClientConfig, ClientError, SubscriptionEvent, Subscription};
+use rustidocs_runtime::client::{Client, ClientConfig, ClientError, Subscription, SubscriptionEvent};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::MESSAGE_BYTES_MAX;
@@ -20,7 +20,7 @@ use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
 use super::control::hold_until_deleted;
-use super::{CONNECTION_QUEUE_MAX, DocumentConnection, ConnectionError};
+use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
 use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_DEADLINE};
 use crate::session::notice::to_sentence;
 use crate::session::room::{FromServer, ToServer};
@@ -40,7 +40,11 @@ type SaveFuture = Pin<Box<dyn Future<Output = u64> + Send>>;
 ///
 /// [`ConnectionError::Refused`] if the address or login is rejected, [`ConnectionError::Unreachable`] if the
 /// cluster does not respond or the document cannot be read.
-pub async fn connect(url: &str, document: &DocumentId, kind: DocumentKind) -> Result<DocumentConnection, ConnectionError> {
+pub async fn connect(
+    url: &str,
+    document: &DocumentId,
+    kind: DocumentKind,
+) -> Result<DocumentConnection, ConnectionError> {
     let unreachable = |error: ClientError| match error {
         ClientError::Auth { .. } => ConnectionError::Refused(to_sentence(&error.to_string())),
         _ => ConnectionError::Unreachable(error.to_string()),
@@ -191,7 +195,11 @@ impl ClusterLink {
         Ok(known)
     }
 
-    async fn handle_events(&mut self, events: Vec<SubscriptionEvent>, channel: &mut Subscription) -> Result<(), &'static str> {
+    async fn handle_events(
+        &mut self,
+        events: Vec<SubscriptionEvent>,
+        channel: &mut Subscription,
+    ) -> Result<(), &'static str> {
         if events.is_empty() {
             return Err("the subscription was closed");
         }

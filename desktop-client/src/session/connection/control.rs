@@ -4,7 +4,7 @@
 //! The app asks a document service, if one is running, to hold the document open. Only then are RESP edits
 //! saved for everyone. The same channel notifies the app when the document is deleted.
 
-use rustidocs_runtime::client::{Client, Command, SubscriptionEvent, Subscription};
+use rustidocs_runtime::client::{Client, Command, Subscription, SubscriptionEvent};
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::time::{MissedTickBehavior, interval};
 use serde_json::{Value, json};

@@ -23,7 +23,7 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error as WebSocketError, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::{CONNECTION_QUEUE_MAX, DocumentConnection, ConnectionError};
+use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
 use crate::i18n::tr;
 use crate::session::connect::{self, ConnectError};
 use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
@@ -92,7 +92,12 @@ pub async fn connect(
         };
         tracing::info!(why, "the connection was lost");
     });
-    Ok(DocumentConnection { to_server, from_server, access: access.unwrap_or_else(Access::without_auth), task })
+    Ok(DocumentConnection {
+        to_server,
+        from_server,
+        access: access.unwrap_or_else(Access::without_auth),
+        task,
+    })
 }
 
 /// Extracts the access level, if this is an access message.
@@ -123,7 +128,8 @@ pub(crate) async fn handshake(
     let config = WebSocketConfig::default()
         .max_message_size(Some(MESSAGE_BYTES_MAX))
         .max_frame_size(Some(MESSAGE_BYTES_MAX));
-    let (socket, _) = client_async_with_config(request, stream, Some(config)).await.map_err(handshake_error)?;
+    let (socket, _) =
+        client_async_with_config(request, stream, Some(config)).await.map_err(handshake_error)?;
     Ok(socket)
 }
 

@@ -2,7 +2,7 @@
 
 use rustidocs_catalog::Catalog;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::{MetaLookup, Meta, Search};
+use rustidocs_document::catalog::{Meta, MetaLookup, Search};
 use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng::random_u64;

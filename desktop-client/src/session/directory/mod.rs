@@ -130,7 +130,9 @@ impl Directory {
                 let (encryption, token) = (encryption.clone(), token.clone());
                 Directory::Service(service::ServiceDirectory::new(authority, prefix, encryption, token))
             }
-            ServerAddress::Cluster { url, .. } => Directory::Cluster(cluster::ClusterDirectory::new(url.clone())),
+            ServerAddress::Cluster { url, .. } => {
+                Directory::Cluster(cluster::ClusterDirectory::new(url.clone()))
+            }
         }
     }
 

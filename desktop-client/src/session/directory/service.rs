@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
-use super::{DirectoryError, DocumentEntry, Listing, Meta, ListFilter};
+use super::{DirectoryError, DocumentEntry, ListFilter, Listing, Meta};
 use crate::i18n::tr;
 use crate::session::Body;
 use crate::session::connect::{ConnectError, connect};
@@ -70,14 +70,19 @@ impl ServiceDirectory {
         let value: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         match value["error"].as_str() {
             words if matches!(status.as_u16(), 408 | 502..=504) => {
-                Err(words.map_or(DirectoryError::Unreachable, |it| DirectoryError::Unavailable(to_sentence(it))))
+                Err(words
+                    .map_or(DirectoryError::Unreachable, |it| DirectoryError::Unavailable(to_sentence(it))))
             }
             Some(words) if !matches!(status.as_u16(), 401 | 403) => Err(rejection(&to_sentence(words))),
             _ => check_status((status, value)).map(|_| bytes),
         }
     }
 
-    pub(super) async fn list(&self, wanted: &ListFilter, deadline: Duration) -> Result<Listing, DirectoryError> {
+    pub(super) async fn list(
+        &self,
+        wanted: &ListFilter,
+        deadline: Duration,
+    ) -> Result<Listing, DirectoryError> {
         let (search, view) = (path_segment(&wanted.search), json!(wanted.view));
         let mut path = format!("{DOCUMENTS}?search={search}&view={}", view.as_str().unwrap_or_default());
         path.extend(wanted.folder.as_deref().map(|folder| format!("&folder={}", path_segment(folder))));

@@ -19,11 +19,11 @@ use rustidocs_runtime::fs::{self, File};
 use super::limits::JOURNAL_REWRITE_BYTES;
 use super::pending::{LocalEdit, PendingEdits};
 
-pub mod state_dir;
 pub mod record;
+pub mod state_dir;
 
-pub use state_dir::{StateDir, OrphanedJournal};
 pub use record::{Contents, Header};
+pub use state_dir::{OrphanedJournal, StateDir};
 
 /// An open journal. Its file is locked.
 #[derive(Debug)]

@@ -294,7 +294,8 @@ mod tests {
         let folder = StateDir::new(state.path(), "ws://127.0.0.1:8080");
         let _journal = folder.open(&id("notes"), "text", &mut PendingEdits::default()).unwrap();
         folder.write_copy(&id("notes"), DocumentKind::Text, b"words").unwrap();
-        let mut paths = vec![state.path().join("rustidocs"), folder.root.clone(), folder.document_dir(&id("notes"))];
+        let mut paths =
+            vec![state.path().join("rustidocs"), folder.root.clone(), folder.document_dir(&id("notes"))];
         paths.extend(fs::read_dir(&paths[2]).unwrap().map(|entry| entry.unwrap().path()));
         let rights_of_others = paths.iter().map(|path| fs::metadata(path).unwrap().mode() & 0o077);
         assert_eq!(rights_of_others.collect::<Vec<_>>(), [0; 5], "{paths:?}");

@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn delta_converts_to_positioned_changes() {
         let walk = vec![Delta::Retain(2), Delta::Insert("é😀".into()), Delta::Retain(1), Delta::Delete(3)];
-        let changes = [ViewChange::Insert { at: 2, text: "é😀".into() }, ViewChange::Delete { at: 5, chars: 3 }];
+        let changes =
+            [ViewChange::Insert { at: 2, text: "é😀".into() }, ViewChange::Delete { at: 5, chars: 3 }];
         assert_eq!(ViewChange::from_delta(walk), changes);
     }
 }

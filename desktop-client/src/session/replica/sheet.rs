@@ -1,7 +1,7 @@
 //! The local replica of a spreadsheet. Undo covers only local edits.
 
 use bytes::Bytes;
-use rustidocs_sheet::{WorkbookChange, InputContext, SheetDocument, Workbook};
+use rustidocs_sheet::{InputContext, SheetDocument, Workbook, WorkbookChange};
 use shared::protocol::state_vector::ClientId;
 
 use super::text::BrokenReplica;

@@ -80,7 +80,12 @@ impl TextReplica {
     /// # Errors
     ///
     /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
-    pub fn splice(&mut self, at: usize, deleted: usize, inserted: &str) -> Result<Option<Bytes>, BrokenReplica> {
+    pub fn splice(
+        &mut self,
+        at: usize,
+        deleted: usize,
+        inserted: &str,
+    ) -> Result<Option<Bytes>, BrokenReplica> {
         if self.is_read_only() {
             return Ok(None);
         }
@@ -120,7 +125,9 @@ impl TextReplica {
             return Ok(UndoOutcome::default());
         };
         let cause = if is_reconnect { Cause::Reconnect } else { cause };
-        repair(&mut self.document, &before, &steps, cause, &mut self.memory).map(undo_outcome).map_err(|_| BrokenReplica)
+        repair(&mut self.document, &before, &steps, cause, &mut self.memory)
+            .map(undo_outcome)
+            .map_err(|_| BrokenReplica)
     }
 
     /// Applies remote updates in one transaction. Returns the changes for the view.
@@ -180,8 +187,11 @@ impl TextReplica {
         let others = self.document.document().non_text_blocks();
         if self.is_read_only() || others != self.others {
             self.others = others;
-            self.elsewhere =
-                self.document.text_outside_content().map_err(|_| BrokenReplica)?.map(|text| VisibleText::new(&text));
+            self.elsewhere = self
+                .document
+                .text_outside_content()
+                .map_err(|_| BrokenReplica)?
+                .map(|text| VisibleText::new(&text));
         }
         Ok(())
     }

@@ -19,13 +19,13 @@ use tokio::sync::mpsc;
 use super::{EditRejection, FromServer, Room, ToServer};
 use crate::i18n::tr;
 use crate::session::backoff::Backoff;
-use crate::session::connection::{self, DocumentConnection, ConnectionError};
+use crate::session::collaborator::Collaborator;
+use crate::session::connection::{self, ConnectionError, DocumentConnection};
 use crate::session::directory::{Directory, DirectoryError};
-use crate::session::journal::{StateDir, Journal};
+use crate::session::journal::{Journal, StateDir};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
 use crate::session::mailbox::{Mailbox, OpeningId};
 use crate::session::notice::UserNotice;
-use crate::session::collaborator::Collaborator;
 use crate::session::server::ServerAddress;
 
 /// Maximum interval between room ticks.
@@ -85,7 +85,12 @@ pub struct RoomContext {
 
 impl RoomContext {
     /// Replaces the local copy of a document. Returns false, and logs why, if that fails.
-    pub(in crate::session) fn store_copy(&self, document: &DocumentId, kind: DocumentKind, state: &[u8]) -> bool {
+    pub(in crate::session) fn store_copy(
+        &self,
+        document: &DocumentId,
+        kind: DocumentKind,
+        state: &[u8],
+    ) -> bool {
         let is_new = !self.folder.has_copy(document, kind);
         if let Err(error) = self.folder.write_copy(document, kind, state) {
             tracing::warn!(%error, "failed to store a local copy of the document");
@@ -480,7 +485,9 @@ impl Driver {
     }
 
     fn close_page(&self, words: &str) {
-        self.context.mailbox.post_document(self.opening.id, |news| news.closed = Some(UserNotice::new(words)));
+        self.context
+            .mailbox
+            .post_document(self.opening.id, |news| news.closed = Some(UserNotice::new(words)));
     }
 
     async fn leave(mut self) {

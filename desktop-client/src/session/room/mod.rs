@@ -15,17 +15,17 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use rustidocs_document::other_roots::OtherRoots;
+use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::{Access, AccessRole};
-use rustidocs_document::update::{UpdateLimits, UpdateChunks};
 use rustidocs_document::{ApplyOutcome, BadUpdate, Document, DocumentKind, validate};
 use serde_json::Value;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
 
+use super::collaborator::{Collaborator, Peer};
 use super::limits::{PENDING_BYTES_MAX, PENDING_MERGE_BYTES_MAX};
 use super::notice::to_sentence;
 use super::pending::{LocalEdit, PendingEdits};
-use super::collaborator::{Peer, Collaborator};
 use super::presence::RoomPresence;
 use super::saving::SaveTracker;
 use super::status::{ConnectionStatus, DocumentStatus};
@@ -348,7 +348,9 @@ impl Room {
     fn apply_remote_update(&mut self, update: Bytes) {
         self.other_roots.mark_changed();
         match self.document.apply(&update) {
-            Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_) | ApplyOutcome::Known) => self.foreign.push(update),
+            Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_) | ApplyOutcome::Known) => {
+                self.foreign.push(update)
+            }
             Ok(ApplyOutcome::Waits) => {
                 // The update depends on one we do not have, so request everything missing again.
                 self.foreign.push(update);

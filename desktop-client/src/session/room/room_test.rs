@@ -90,7 +90,8 @@ fn edits_sent_on_lost_connection_are_resent() {
 #[test]
 fn edits_are_held_while_read_only_and_sent_when_access_returns() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
-    let [reader, writer] = [AccessRole::Read, AccessRole::Write].map(|role| Access { role, ..Access::without_auth() });
+    let [reader, writer] =
+        [AccessRole::Read, AccessRole::Write].map(|role| Access { role, ..Access::without_auth() });
     room.apply_local_edit(ana.type_text(0, "a"), 0).unwrap();
     room.on_connect(reader.clone());
     room.on_message(FromServer::Asked(StateVector::new()), 0);
@@ -147,7 +148,10 @@ fn resends_edits_when_server_requests_them_again() {
     let _missed = ben.type_text(0, "a");
     room.on_message(FromServer::Update(ben.type_text(1, "b")), 0);
     room.on_message(FromServer::Asked(StateVector::new()), 0);
-    assert!(!drain_messages(&mut room, 0).iter().any(is_answer), "an answer would not be all that it was told");
+    assert!(
+        !drain_messages(&mut room, 0).iter().any(is_answer),
+        "an answer would not be all that it was told"
+    );
 }
 
 #[test]

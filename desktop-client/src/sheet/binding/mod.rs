@@ -21,7 +21,7 @@ use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_editor::Operation;
 use rustidocs_editor::comments::CellAnchor;
 use rustidocs_sheet::conflict::SeenToken;
-use rustidocs_sheet::{CellKey, WorkbookChange, PersonalFilters, Sheet, SheetId, Workbook};
+use rustidocs_sheet::{CellKey, PersonalFilters, Sheet, SheetId, Workbook, WorkbookChange};
 
 use super::cell_editor::CellEditor;
 use super::conflict_bar::ConflictBar;
@@ -32,8 +32,8 @@ use super::grid::Grid;
 use super::tabs::Tabs;
 use super::tools::Toolbar;
 use crate::i18n::tr;
-use crate::session::outgoing::OutgoingEdits;
 use crate::session::collaborator::Peer;
+use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::sheet::apply;
 use crate::session::replica::{BrokenReplica, SheetReplica};
 use crate::ui::accessible::named;

@@ -11,7 +11,7 @@ use rustidocs_calc::EvaluatorClient;
 use rustidocs_document::DocumentKind;
 use rustidocs_runtime::testing::wait::TIMEOUT;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{WorkbookChange, SheetEdit, EditError, InputContext, Locale, SheetDocument};
+use rustidocs_sheet::{EditError, InputContext, Locale, SheetDocument, SheetEdit, WorkbookChange};
 use serde_json::Value;
 
 use super::{Binding, BindingEvent, SheetWidgets};
@@ -19,7 +19,7 @@ use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::SheetReplica;
 use crate::session::testing::{SentCommands, handle};
 use crate::sheet::cell_editor::CellEditOutcome;
-use crate::sheet::grid::{GridEvent, DisplayCell};
+use crate::sheet::grid::{DisplayCell, GridEvent};
 use crate::sheet::selection::{Position, Selection};
 use crate::ui::testing::wait_for;
 

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::CalcValue;
-use rustidocs_editor::{Operation, RangeRef, CommandRejection};
+use rustidocs_editor::{CommandRejection, Operation, RangeRef};
 use rustidocs_sheet::action::FontStyle;
 use rustidocs_sheet::properties::PageSetup;
 use rustidocs_sheet::{EditError, SheetChange, StyleChange};
@@ -51,7 +51,9 @@ impl Binding {
 
     /// The ranges that were selected with Ctrl before the last one.
     pub(super) fn extra_ranges(&self) -> Vec<RangeRef> {
-        self.parts.grid.read(|model| model.extra_ranges().iter().map(|selection| (*selection).into()).collect())
+        self.parts
+            .grid
+            .read(|model| model.extra_ranges().iter().map(|selection| (*selection).into()).collect())
     }
 
     /// Opens a URL or goes to a cell.

@@ -14,7 +14,7 @@ use rustidocs_sheet::grid::outline::OutlineGroup;
 
 use super::hit::{GridPart, part_at};
 use super::layouts::NATURAL;
-use super::model::{HEADER_HEIGHT, Model, DisplayCell};
+use super::model::{DisplayCell, HEADER_HEIGHT, Model};
 use super::{Grid, GridEvent};
 use crate::sheet::selection::{Position, Selection};
 

@@ -10,12 +10,12 @@ use rustidocs_sheet as sheet;
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{CellRange, format};
 
+use super::decorations::BUTTON;
 use super::layouts::{LayoutCache, NATURAL, header};
-use super::overlays::BUTTON;
-use super::model::{Align, HEADER_HEIGHT, Model, Number, ROW_HEIGHT, DisplayCell, VerticalAlign};
+use super::model::{Align, DisplayCell, HEADER_HEIGHT, Model, Number, ROW_HEIGHT, VerticalAlign};
 use super::panes::Pane;
 use crate::sheet::selection::{Position, Selection};
-use crate::ui::contrast::{text_color_on, blend, ensure_contrast};
+use crate::ui::contrast::{blend, ensure_contrast, text_color_on};
 
 mod groups;
 mod overlays;
@@ -328,7 +328,13 @@ impl GridFrame<'_> {
 
     /// Fits a number that is wider than its cell by dropping decimal places, shrinking the digits, or showing
     /// a row of `#`. A clipped number would read as a different one.
-    fn fit_number(&mut self, context: &gtk::pango::Context, shown: &DisplayCell, number: Number, room: i32) -> DisplayCell {
+    fn fit_number(
+        &mut self,
+        context: &gtk::pango::Context,
+        shown: &DisplayCell,
+        number: Number,
+        room: i32,
+    ) -> DisplayCell {
         let natural = self.layouts.layout(context, shown, NATURAL).0.pixel_size().0;
         let letters = shown.text.chars().count() * room as usize / natural.max(1) as usize;
         let shorter = match number {
@@ -342,7 +348,13 @@ impl GridFrame<'_> {
         DisplayCell { text: shorter.unwrap_or_else(|| "#".repeat(letters.max(1))).into(), ..shown.clone() }
     }
 
-    fn draw_gridlines(&self, snapshot: &gtk::Snapshot, colors: &Colors, rows: &Range<usize>, cols: &Range<usize>) {
+    fn draw_gridlines(
+        &self,
+        snapshot: &gtk::Snapshot,
+        colors: &Colors,
+        rows: &Range<usize>,
+        cols: &Range<usize>,
+    ) {
         let (right, bottom) = (self.x(cols.end).min(self.width), self.y(rows.end).min(self.height));
         for col in cols.clone() {
             fill(snapshot, &colors.line, self.x(col + 1) - 1.0, 0.0, 1.0, bottom);
@@ -434,7 +446,13 @@ impl GridFrame<'_> {
         }
     }
 
-    fn draw_col_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
+    fn draw_col_headers(
+        &mut self,
+        widget: &gtk::Widget,
+        snapshot: &gtk::Snapshot,
+        colors: &Colors,
+        pane: &Pane,
+    ) {
         let context = widget.pango_context();
         let selected = self.model.merges.expand_range(self.model.selection.range());
         let chosen = blend(&colors.header, &colors.accent, 0.25);
@@ -455,7 +473,13 @@ impl GridFrame<'_> {
         snapshot.pop();
     }
 
-    fn draw_row_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
+    fn draw_row_headers(
+        &mut self,
+        widget: &gtk::Widget,
+        snapshot: &gtk::Snapshot,
+        colors: &Colors,
+        pane: &Pane,
+    ) {
         let (context, model) = (widget.pango_context(), self.model);
         let (left, start) = (model.header_width(), model.marks.groups_width());
         let selected = model.merges.expand_range(model.selection.range());
@@ -495,7 +519,11 @@ pub(super) fn rectangle(x: f64, y: f64, width: f64, height: f64) -> graphene::Re
 }
 
 /// Draws a conditional format's data bar in its cell's rectangle.
-pub(super) fn data_bar(snapshot: &gtk::Snapshot, shown: &DisplayCell, (x, y, width, height): (f64, f64, f64, f64)) {
+pub(super) fn data_bar(
+    snapshot: &gtk::Snapshot,
+    shown: &DisplayCell,
+    (x, y, width, height): (f64, f64, f64, f64),
+) {
     if let Some((from, to, color)) = shown.bar {
         let length = (to - from) * width - 1.0;
         fill(snapshot, &with_alpha(&color, 0.7), x + from * width, y + 2.0, length, height - 5.0);

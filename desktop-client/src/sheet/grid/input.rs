@@ -68,8 +68,10 @@ pub(super) fn attach(grid: &Grid) {
         move |gesture, count, x, y| {
             let shift = gesture.current_event_state().contains(ModifierType::SHIFT_MASK);
             let adds = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
-            let (before, button) =
-                (grid.read(|model| (model.extra_ranges().to_vec(), model.selection)), gesture.current_button());
+            let (before, button) = (
+                grid.read(|model| (model.extra_ranges().to_vec(), model.selection)),
+                gesture.current_button(),
+            );
             on_click(&grid, button, count, shift, x, y);
             if button == gtk::gdk::BUTTON_PRIMARY
                 && !shift
@@ -118,8 +120,8 @@ pub(super) fn attach(grid: &Grid) {
                 _ => None,
             };
             grid.set_cursor_from_name(decorations::cursor(&grid, x, y).or(cursor));
-            let at =
-                part(&grid, x, y).and_then(|part| if let GridPart::Cell(at) = part { Some(at) } else { None });
+            let at = part(&grid, x, y)
+                .and_then(|part| if let GridPart::Cell(at) = part { Some(at) } else { None });
             hover(&grid, at);
         }
     ));
@@ -301,7 +303,9 @@ fn begin_drag(grid: &Grid, x: f64, y: f64) {
         Some(border @ GridPart::ColumnBorder(col)) => {
             Drag::Resize(border, grid.read(|model| model.cols.size(col)))
         }
-        Some(border @ GridPart::RowBorder(row)) => Drag::Resize(border, grid.read(|model| model.rows.size(row))),
+        Some(border @ GridPart::RowBorder(row)) => {
+            Drag::Resize(border, grid.read(|model| model.rows.size(row)))
+        }
         _ if matches!(began, Drag::Point(_) | Drag::Fill | Drag::Move(_) | Drag::Dimension(_)) => began,
         Some(GridPart::Cell(_)) => Drag::Select,
         _ => Drag::None,
@@ -330,8 +334,12 @@ fn on_drag(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
         Drag::Dimension(header) => {
             let (from, to) = grid.read(|model| {
                 let to = match (header, part_at(model, x, y, grid.imp().scroll())) {
-                    (GridPart::Column(_), Some(GridPart::Column(col) | GridPart::ColumnBorder(col))) => GridPart::Column(col),
-                    (GridPart::Row(_), Some(GridPart::Row(row) | GridPart::RowBorder(row))) => GridPart::Row(row),
+                    (GridPart::Column(_), Some(GridPart::Column(col) | GridPart::ColumnBorder(col))) => {
+                        GridPart::Column(col)
+                    }
+                    (GridPart::Row(_), Some(GridPart::Row(row) | GridPart::RowBorder(row))) => {
+                        GridPart::Row(row)
+                    }
                     _ => header,
                 };
                 (selection_of(model, header), selection_of(model, to))

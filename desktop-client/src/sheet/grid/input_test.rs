@@ -48,7 +48,10 @@ fn keys_follow_spreadsheet_conventions() {
             (Key::Page_Down, control, GridEvent::OtherSheet(1)),
             (Key::L, control | shift, GridEvent::Dimension(DimensionEvent::Filter)),
         ] {
-            assert!(!handle_format_key(&grid, key, 0, modifiers) && handle_key(&grid, key, modifiers), "{key:?}");
+            assert!(
+                !handle_format_key(&grid, key, 0, modifiers) && handle_key(&grid, key, modifiers),
+                "{key:?}"
+            );
             assert_eq!(said.borrow_mut().pop(), Some(event), "{key:?}");
         }
         assert!(!handle_key(&grid, Key::Down, ModifierType::ALT_MASK), "the cell has no list");

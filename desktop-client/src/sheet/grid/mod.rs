@@ -18,20 +18,20 @@ use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
 
 mod borders;
+pub mod decorations;
 mod draw;
 mod hit;
 mod imp;
 mod input;
 mod layouts;
-pub mod decorations;
 pub mod model;
 mod panes;
 
+pub use decorations::DimensionEvent;
 pub use hit::GridPart;
 pub(super) use layouts::text_attributes;
-pub use decorations::DimensionEvent;
 use model::ARROW_WIDTH;
-pub use model::{Align, Model, Number, PeerSelection, DisplayCell};
+pub use model::{Align, DisplayCell, Model, Number, PeerSelection};
 
 use super::selection::{Direction, Position, Selection};
 use super::tools::ToolEvent;

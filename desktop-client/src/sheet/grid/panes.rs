@@ -96,8 +96,8 @@ impl Model {
 
 #[cfg(test)]
 mod tests {
-    use super::super::hit::{GridPart, part_at};
     use super::super::decorations::Decorations;
+    use super::super::hit::{GridPart, part_at};
     use super::*;
 
     #[test]

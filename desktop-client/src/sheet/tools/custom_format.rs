@@ -6,14 +6,20 @@ use relm4::{adw, gtk};
 use rustidocs_sheet::{Locale, format};
 
 use crate::i18n::tr;
-use crate::ui::dialogs::confirm_on_return;
 use crate::ui::accessible::named;
+use crate::ui::dialogs::confirm_on_return;
 
 /// Maximum format code length, in characters.
 const CODE_CHARS_MAX: i32 = 200;
 
 /// Prompts for a number format, previewing it with `number`. `done` receives the code.
-pub fn show_dialog(window: &gtk::Window, code: &str, number: f64, locale: Locale, done: impl Fn(String) + 'static) {
+pub fn show_dialog(
+    window: &gtk::Window,
+    code: &str,
+    number: f64,
+    locale: Locale,
+    done: impl Fn(String) + 'static,
+) {
     let entry: gtk::Entry = named(tr("Number format"));
     entry.set_text(code);
     confirm_on_return(&entry);

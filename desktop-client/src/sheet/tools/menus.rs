@@ -6,7 +6,7 @@ use relm4::gtk::prelude::*;
 use rustidocs_sheet::format::presets::Choice;
 use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::{Align, Border, BorderLine, VerticalAlign};
-use rustidocs_sheet::{Sides, StyleChange};
+use rustidocs_sheet::{BorderSides, StyleChange};
 
 use super::icons::{Icon, drawing_area, icon, paint, swatch};
 use super::{ToolEvent, Toolbar, toggle};
@@ -120,14 +120,14 @@ impl Toolbar {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
         let grid = gtk::Grid::new();
         let sides = [
-            (tr("All borders"), Icon::All, Sides::All),
-            (tr("Outer borders"), Icon::Outer, Sides::Outer),
-            (tr("Inner borders"), Icon::Inner, Sides::Inner),
-            (tr("Clear borders"), Icon::NoBorders, Sides::All),
-            (tr("Top border"), Icon::Top, Sides::Top),
-            (tr("Bottom border"), Icon::Bottom, Sides::Bottom),
-            (tr("Left border"), Icon::Left, Sides::Left),
-            (tr("Right border"), Icon::Right, Sides::Right),
+            (tr("All borders"), Icon::All, BorderSides::All),
+            (tr("Outer borders"), Icon::Outer, BorderSides::Outer),
+            (tr("Inner borders"), Icon::Inner, BorderSides::Inner),
+            (tr("Clear borders"), Icon::NoBorders, BorderSides::All),
+            (tr("Top border"), Icon::Top, BorderSides::Top),
+            (tr("Bottom border"), Icon::Bottom, BorderSides::Bottom),
+            (tr("Left border"), Icon::Left, BorderSides::Left),
+            (tr("Right border"), Icon::Right, BorderSides::Right),
         ];
         for (place, (name, sign, sides)) in (0..).zip(sides) {
             let button: gtk::Button = named(name);

@@ -328,7 +328,11 @@ impl Toolbar {
     }
 
     /// Reports a button's event, computed at click time.
-    fn connect(&self, button: &impl IsA<gtk::Button>, event: impl Fn(&ToolbarInner) -> Option<ToolEvent> + 'static) {
+    fn connect(
+        &self,
+        button: &impl IsA<gtk::Button>,
+        event: impl Fn(&ToolbarInner) -> Option<ToolEvent> + 'static,
+    ) {
         let parts = Rc::downgrade(&self.0);
         button.connect_clicked(move |_| {
             if let Some(parts) = parts.upgrade()

@@ -11,7 +11,7 @@ use rustidocs_markdown::{Grid, Span};
 
 use super::{StyleRanges, Styler};
 use crate::text::decorations::{CellLine, Decoration};
-use crate::text::tags::{TagStyle, ROW_PADDING};
+use crate::text::tags::{ROW_PADDING, TagStyle};
 
 /// Space between the content of a cell and its left and right borders, in pixels.
 const CELL_PADDING: i32 = 12;
@@ -72,7 +72,9 @@ impl Styler<'_> {
                     real_lines.push(self.passage.chars(line));
                 }
             }
-            cells.iter().for_each(|(pipe, _)| self.add(TagStyle::Row(lowest - lowest_real), &(*pipe..pipe + 1)));
+            cells
+                .iter()
+                .for_each(|(pipe, _)| self.add(TagStyle::Row(lowest - lowest_real), &(*pipe..pipe + 1)));
             contents.push(real_lines);
         }
         self.add(TagStyle::Hidden, &(read..whole.end));

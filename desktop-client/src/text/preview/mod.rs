@@ -13,11 +13,11 @@ use std::rc::{Rc, Weak};
 use gtk::prelude::*;
 use gtk::{gdk, glib, pango};
 use relm4::{adw, gtk};
-use rustidocs_markdown::{SpanKind, Span, outline, spans};
+use rustidocs_markdown::{Span, SpanKind, outline, spans};
 
-use super::figures::{Figures, FigureSource};
-use super::input::BufferBinding;
 use super::decorations::{Decoration, heading_at, task_at};
+use super::figures::{FigureSource, Figures};
+use super::input::BufferBinding;
 use super::passage::Passage;
 use super::tables::position_in_cell;
 use super::tags::{TagStyle, Tags};
@@ -168,7 +168,8 @@ impl Preview {
             self.view.grab_focus();
             return true;
         }
-        let is_asked = modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != PreviewMode::Plain;
+        let is_asked =
+            modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != PreviewMode::Plain;
         let Some(place) = self.view.iter_at_location(x, y).filter(|_| is_asked) else { return false };
         let text = self.input.text();
         let at = text.scalar_to_byte(place.offset() as usize);
@@ -324,8 +325,10 @@ impl Styler<'_> {
     /// Gives wrapped lines a hanging indent to the end of their monospaced prefix.
     fn hanging_indents<'s>(&mut self, near: impl Iterator<Item = &'s Span> + Clone) {
         let letter = self.measure(&"0".repeat(100), [(TagStyle::Fixed, 0..100)]);
-        let hidden: Vec<_> = near.clone().filter(|it| it.kind == SpanKind::Hidden).map(|it| &it.range).collect();
-        let mut prefixes: Vec<_> = near.filter(|it| it.kind == SpanKind::Prefix).map(|it| &it.range).collect();
+        let hidden: Vec<_> =
+            near.clone().filter(|it| it.kind == SpanKind::Hidden).map(|it| &it.range).collect();
+        let mut prefixes: Vec<_> =
+            near.filter(|it| it.kind == SpanKind::Prefix).map(|it| &it.range).collect();
         prefixes.sort_by_key(|prefix| (prefix.start, std::cmp::Reverse(prefix.end)));
         prefixes.dedup_by_key(|prefix| prefix.start);
         for prefix in prefixes {
@@ -340,7 +343,11 @@ impl Styler<'_> {
         self.layout(words, looks).pixel_size().0
     }
 
-    fn layout(&self, words: &str, looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>) -> pango::Layout {
+    fn layout(
+        &self,
+        words: &str,
+        looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>,
+    ) -> pango::Layout {
         let attributes = pango::AttrList::new();
         for (look, bytes) in looks {
             for mut attribute in look.font() {

@@ -1,6 +1,6 @@
 //! A view with its preview, measured as rendered.
 
-use rustidocs_document::DocumentKind as DocumentKind;
+use rustidocs_document::DocumentKind;
 
 use super::*;
 use crate::session::replica::TextReplica;

@@ -15,7 +15,7 @@ use gtk::{cairo, gio, glib, pango};
 use relm4::gtk;
 use rustidocs_files::prose::TextExport;
 use rustidocs_files::prose::flow::Flow;
-use strips::{Area, StripElement, Typesetter, Strip};
+use strips::{Area, Strip, StripElement, Typesetter};
 
 /// The page margin: 2 cm.
 const MARGIN: f64 = 57.0;

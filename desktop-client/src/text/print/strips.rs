@@ -5,7 +5,9 @@ use std::sync::Arc;
 use gtk::pango::{self, AttrColor, AttrFloat, AttrInt, AttrString, Attribute};
 use relm4::gtk;
 use rustidocs_files::prose::TextExport;
-use rustidocs_files::prose::flow::{Alignment, FlowBlock, Inline, LinkTarget, Marker, Paragraph, FlowRun, ParagraphStyle};
+use rustidocs_files::prose::flow::{
+    Alignment, FlowBlock, FlowRun, Inline, LinkTarget, Marker, Paragraph, ParagraphStyle,
+};
 
 pub(super) const FONT: &str = "Sans 10";
 
@@ -133,7 +135,8 @@ impl Typesetter<'_> {
         strips[last.saturating_sub(1)].keeps_next = last > 0;
         strips[0].marks.extend(marker.map(|marker| self.marker(marker, indent)));
         let is_close = next.is_some_and(|next| match (style, next.style) {
-            (ParagraphStyle::Code, ParagraphStyle::Code) | (ParagraphStyle::Contents { .. }, ParagraphStyle::Contents { .. }) => true,
+            (ParagraphStyle::Code, ParagraphStyle::Code)
+            | (ParagraphStyle::Contents { .. }, ParagraphStyle::Contents { .. }) => true,
             _ => *lists > 0 && next.marker.is_some(),
         });
         match *style {
@@ -178,7 +181,11 @@ impl Typesetter<'_> {
     /// A row gets one strip per line of its longest cell, so even a row taller than a page fits.
     fn table(&self, alignments: &[Alignment], rows: &[Vec<Vec<FlowRun>>], out: &mut Vec<Strip>) {
         let style = |row: usize| {
-            if row == 0 { ParagraphStyle::Heading { level: HEADINGS.len(), index: None } } else { ParagraphStyle::Body }
+            if row == 0 {
+                ParagraphStyle::Heading { level: HEADINGS.len(), index: None }
+            } else {
+                ParagraphStyle::Body
+            }
         };
         let mut wishes = vec![2.0 * GAP; alignments.len()];
         for (row, cells) in rows.iter().enumerate() {
@@ -209,11 +216,13 @@ impl Typesetter<'_> {
             let count = strips.len();
             for (at, strip) in strips.iter_mut().enumerate() {
                 let area = |x, width| Area { x, y: 0.0, width, height: strip.height };
-                let (shade, sides) = (area(0.0, all), edges.iter().map(|x| StripElement::Fill(area(*x, HAIR), LINE)));
+                let (shade, sides) =
+                    (area(0.0, all), edges.iter().map(|x| StripElement::Fill(area(*x, HAIR), LINE)));
                 let sides: Vec<_> = sides.collect();
-                strip
-                    .marks
-                    .splice(..0, (row == 0).then_some(StripElement::Fill(shade, SHADE)).into_iter().chain(sides));
+                strip.marks.splice(
+                    ..0,
+                    (row == 0).then_some(StripElement::Fill(shade, SHADE)).into_iter().chain(sides),
+                );
                 strip.keeps_next = at + 1 < count || row == 0;
             }
             out.append(&mut strips);
@@ -235,7 +244,8 @@ impl Typesetter<'_> {
             if let Some(run @ FlowRun { content: Inline::Picture { address, .. }, .. }) = part.last()
                 && let Some([width, height]) = self.image_size(run, column.width)
             {
-                let marks = vec![StripElement::Picture(Area { x: column.x, y: 0.0, width, height }, address.clone())];
+                let marks =
+                    vec![StripElement::Picture(Area { x: column.x, y: 0.0, width, height }, address.clone())];
                 strips.push(Strip { height: height + LEADING, marks, ..Strip::default() });
             }
         }

@@ -16,8 +16,8 @@ use gtk::prelude::*;
 use gtk::{gio, glib};
 use relm4::{adw, gtk};
 
-use super::preferences;
 use super::input::BufferBinding;
+use super::preferences;
 use super::preview::around;
 use super::tags::{TagStyle, Tags};
 use super::view::DocumentView;
@@ -109,7 +109,9 @@ impl SpellChecker {
 
     fn attach_menu(self: &Rc<Self>) {
         let actions = gio::SimpleActionGroup::new();
-        for (name, act) in [("replace", SpellChecker::replace as fn(&SpellChecker, &str)), ("add", SpellChecker::add)] {
+        for (name, act) in
+            [("replace", SpellChecker::replace as fn(&SpellChecker, &str)), ("add", SpellChecker::add)]
+        {
             let (action, weak) =
                 (gio::SimpleAction::new(name, Some(glib::VariantTy::STRING)), Rc::downgrade(self));
             action.connect_activate(move |_, word| {

@@ -5,10 +5,12 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{glib, pango};
 use relm4::gtk;
-use rustidocs_document::users::{Author, AccessRole};
-use rustidocs_editor::comments::{Comment, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadState};
+use rustidocs_document::users::{AccessRole, Author};
+use rustidocs_editor::comments::{
+    Comment, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadState,
+};
 
-use super::{IntentHandler, Intent};
+use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
 use crate::ui::accessible::{menu_button, named};
@@ -56,7 +58,9 @@ impl Card {
         card.append(&reveal);
         match thread.suggestion.as_deref() {
             Some("") => card.append(&wrapping_label(tr("Delete this text"), &["comment-suggestion"])),
-            Some(new) => card.append(&wrapping_label(&tr!("Replace with: {new}", new), &["comment-suggestion"])),
+            Some(new) => {
+                card.append(&wrapping_label(&tr!("Replace with: {new}", new), &["comment-suggestion"]))
+            }
             None => {}
         }
         thread.comments.iter().for_each(|comment| card.append(&self.comment(comment, act)));

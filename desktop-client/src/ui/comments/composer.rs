@@ -11,7 +11,7 @@ use rustidocs_editor::comments::{COMMENT_CHARS_MAX, CommentAction, CommentAnchor
 use shared::names::DocumentId;
 
 use super::card::{button, column, popover, quotation, row, wrapping_label};
-use super::{IntentHandler, Intent};
+use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::ui::accessible::{menu_button, named};
 
@@ -43,7 +43,8 @@ impl Composer {
         root.set_visible(false);
         quote.add_css_class("comment-quote");
         suggesting.append(&wrapping_label(tr("Replace with"), &["caption-heading"]));
-        let (suggestion, caption) = (field(tr("Replace with"), &suggesting), wrapping_label("", &["caption-heading"]));
+        let (suggestion, caption) =
+            (field(tr("Replace with"), &suggesting), wrapping_label("", &["caption-heading"]));
         root.append(&quote);
         root.append(&suggesting);
         root.append(&caption);

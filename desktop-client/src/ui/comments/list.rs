@@ -10,7 +10,7 @@ use relm4::gtk;
 use rustidocs_editor::comments::ThreadState;
 
 use super::card::{self, Card, button, column, row, wrapping_label};
-use super::{IntentHandler, Intent};
+use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
 

@@ -13,7 +13,7 @@ use gtk::glib;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::AccessRole;
-use rustidocs_document::users::member::{TeamMember, MemberState};
+use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_editor::comments::{
     COMMENT_CHARS_MAX, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadList, ThreadState,
 };
@@ -176,7 +176,9 @@ impl Comments {
             }
         });
         let this = Rc::downgrade(&comments);
-        comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.on_toggled()));
+        comments
+            .flap
+            .connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.on_toggled()));
         let this = Rc::downgrade(&comments);
         glib::timeout_add_seconds_local(RETRY_EVERY_S, move || {
             this.upgrade().inspect(|this| this.retry()).is_some().into()
@@ -206,8 +208,9 @@ impl Comments {
         self.composer.show_for(&id);
         let this = Rc::downgrade(self);
         let changed = move || _ = this.upgrade().inspect(|this| this.sync());
-        let _watch =
-            self.store().map(|store| Watch::new(store.api.clone(), ChangeTopic::Document(id.to_string()), changed));
+        let _watch = self
+            .store()
+            .map(|store| Watch::new(store.api.clone(), ChangeTopic::Document(id.to_string()), changed));
         let (status, revision, at_caret, is_current) = Default::default();
         self.open.replace(Some(DocumentThreads {
             id,
@@ -283,7 +286,8 @@ impl Comments {
             // Without the list, a name can still be typed.
             let members: Vec<TeamMember> = store.api.field("/members", "members").await.unwrap_or_default();
             let is_person = |it: &TeamMember| matches!(it.state, MemberState::Active | MemberState::Invited);
-            this.composer.set_mention_names(members.into_iter().filter(is_person).map(|it| it.name).collect());
+            this.composer
+                .set_mention_names(members.into_iter().filter(is_person).map(|it| it.name).collect());
         });
     }
 
@@ -433,12 +437,19 @@ impl Comments {
         }
         // The status bar reports a lost connection.
         if let Ok(ThreadList { revision, threads: Some(threads) }) = list {
-            self.update_if_current(store, id.as_str(), |open| (open.revision, open.threads) = (revision, threads));
+            self.update_if_current(store, id.as_str(), |open| {
+                (open.revision, open.threads) = (revision, threads)
+            });
         }
     }
 
     /// Applies a response, unless the user has since switched documents or servers.
-    fn update_if_current(&self, from: &Rc<CommentStore>, document: &str, change: impl FnOnce(&mut DocumentThreads)) {
+    fn update_if_current(
+        &self,
+        from: &Rc<CommentStore>,
+        document: &str,
+        change: impl FnOnce(&mut DocumentThreads),
+    ) {
         let is_here = self.store().is_some_and(|store| Rc::ptr_eq(&store, from));
         self.open.borrow_mut().as_mut().filter(|open| is_here && open.id.as_str() == document).map(change);
         self.draw();

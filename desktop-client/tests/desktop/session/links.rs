@@ -10,8 +10,11 @@ use crate::backend::{Backend, SECRET};
 #[test]
 fn reader_receives_edits_but_cannot_write() {
     let backend = Backend::with_links();
-    let mut ana =
-        SessionClient::open(&backend, "Ana", &["--server", &backend.link("--everything --role admin"), "notes"]);
+    let mut ana = SessionClient::open(
+        &backend,
+        "Ana",
+        &["--server", &backend.link("--everything --role admin"), "notes"],
+    );
     ana.wait_saved();
     let mut ben = SessionClient::open(&backend, "Ben", &[&backend.link("--document notes --role read")]);
     ben.wait_saved();
@@ -61,7 +64,8 @@ fn https_link_requires_trusted_ca() {
     let link = backend.link("--document notes --role write");
     let (_, token) = link.split_once('#').expect("a token");
     let encrypted = format!("https://localhost:{port}/d/notes#{token}");
-    let mut ana = SessionClient::open(&backend, "Ana", &[&encrypted, "--tls-ca-cert", &certificates.authority()]);
+    let mut ana =
+        SessionClient::open(&backend, "Ana", &[&encrypted, "--tls-ca-cert", &certificates.authority()]);
     ana.wait_saved();
     ana.insert(0, "encrypted");
     SessionClient::open(&backend, "Ben", &[&link]).wait_text("encrypted");

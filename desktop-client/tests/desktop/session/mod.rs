@@ -12,7 +12,7 @@ use desktop_client::session::{DocumentHandle, SessionHandle, SessionSettings};
 use rustidocs_document::DocumentKind;
 use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{WorkbookChange, SheetEdit, Position, SheetDocument};
+use rustidocs_sheet::{Position, SheetDocument, SheetEdit, WorkbookChange};
 
 use crate::backend::Backend;
 

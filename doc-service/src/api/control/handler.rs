@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
 use super::claim::claim;
-use super::request::{ControlMessage, Op, ControlRequest};
+use super::request::{ControlMessage, ControlRequest, Op};
 use crate::auth::Claims;
 use crate::replica::Replicas;
-use crate::replica::calls::call::{ReadOp, ApiTask};
+use crate::replica::calls::call::{ApiTask, ReadOp};
 use crate::replica::calls::{ApiCall, Problem};
 use crate::runtime::announce::publish;
 use crate::service::Service;
@@ -103,7 +103,8 @@ async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
             Ok(json!({ "id": id.as_str() }))
         }
         Op::Values { document, range, rendering, locale } => {
-            let call = ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(ReadOp::Values(range, rendering)))?;
+            let call =
+                ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(ReadOp::Values(range, rendering)))?;
             Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
         }
         Op::Edit { document, commands, name, locale, if_match, idempotency_key } => {

@@ -6,14 +6,14 @@
 //! - [`claim`]: decides which service replies.
 //! - [`handler`]: executes requests and replies.
 
-pub mod handler;
 pub mod claim;
+pub mod handler;
 pub mod request;
 
 use std::sync::Arc;
 
 use request::ControlMessage;
-use rustidocs_runtime::client::{Client, ClientError, SubscriptionEvent, Subscription};
+use rustidocs_runtime::client::{Client, ClientError, Subscription, SubscriptionEvent};
 use rustidocs_runtime::task;
 use shared::limits::CONTROL_REQUESTS_MAX;
 use shared::names::CONTROL_CHANNEL;

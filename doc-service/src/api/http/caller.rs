@@ -47,7 +47,11 @@ impl<S: Sync> FromRequestParts<S> for ClientAddress {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<ClientAddress, HttpError> {
         Ok(ClientAddress(
-            parts.extensions.get::<Arc<InboundLimiter>>().map(|incoming| incoming.address()).unwrap_or_default(),
+            parts
+                .extensions
+                .get::<Arc<InboundLimiter>>()
+                .map(|incoming| incoming.address())
+                .unwrap_or_default(),
         ))
     }
 }
@@ -57,8 +61,9 @@ impl<S: Sync> FromRequestParts<S> for ClientAddress {
 pub(super) fn identify(request: &mut Request, is_own: bool) {
     let headers = request.headers();
     if let Some(incoming) = request.extensions().get::<Arc<InboundLimiter>>() {
-        incoming
-            .set_forwarded_for(header_items(headers, "x-forwarded-for", ',').last().and_then(|last| last.parse().ok()));
+        incoming.set_forwarded_for(
+            header_items(headers, "x-forwarded-for", ',').last().and_then(|last| last.parse().ok()),
+        );
     }
     let has_token =
         request.uri().query().is_some_and(|query| query.split('&').any(|it| it.starts_with("token=")));

@@ -31,12 +31,12 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use super::HttpError;
 use super::caller::bearer;
 use super::websocket::accept;
-use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::heartbeat::HeartbeatMode;
+use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::socket::close_gracefully;
 use crate::auth::authorization::permissions_changed;
 use crate::auth::authorizer::ListScope;
-use crate::auth::{Claims, AccessRole};
+use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::runtime::outbox::CloseReason;
 

@@ -109,7 +109,9 @@ impl From<AccessDenied> for HttpError {
     fn from(denied: AccessDenied) -> HttpError {
         match denied {
             AccessDenied::Token(_) => HttpError::unauthorized(denied),
-            AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => HttpError::forbidden(denied),
+            AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => {
+                HttpError::forbidden(denied)
+            }
             AccessDenied::Away(error) => error.into(),
         }
     }

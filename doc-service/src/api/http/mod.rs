@@ -17,10 +17,10 @@ pub mod documents;
 pub mod error;
 pub mod operations;
 pub mod origin;
-pub mod web_app;
 pub mod query;
 pub mod sheets;
 pub mod team;
+pub mod web_app;
 pub mod websocket;
 
 use std::sync::Arc;

@@ -17,8 +17,8 @@ use super::caller::bearer;
 use super::query::Switch;
 use super::websocket::{accept, document, reject_socket};
 use crate::api::sockets;
-use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::heartbeat::HeartbeatMode;
+use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::sheet;
 use crate::replica::Replicas;
 

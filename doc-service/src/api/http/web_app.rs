@@ -62,7 +62,8 @@ pub async fn page(State(service): State<Arc<Service>>, uri: Uri, headers: Header
     };
     let nonce = nonce();
     let headers = [(CACHE_CONTROL, "no-cache".to_owned()), (CONTENT_SECURITY_POLICY, policy(&nonce))];
-    (headers, Html(page.replace("{NONCE}", &nonce).replace("{ROOT}", &relative_root(uri.path())))).into_response()
+    (headers, Html(page.replace("{NONCE}", &nonce).replace("{ROOT}", &relative_root(uri.path()))))
+        .into_response()
 }
 
 /// The relative path from a page to `/`. A proxy may mount the service under a prefix unknown to it.
@@ -181,7 +182,8 @@ fn nonce() -> String {
 mod tests {
     use super::*;
 
-    const FILE: EmbeddedFile = EmbeddedFile { name: "app-1.js", plain: b"plain", gzip: b"gzip", brotli: b"brotli" };
+    const FILE: EmbeddedFile =
+        EmbeddedFile { name: "app-1.js", plain: b"plain", gzip: b"gzip", brotli: b"brotli" };
 
     fn response_for(name: HeaderName, value: &'static str) -> Response {
         FILE.respond(&HeaderMap::from_iter([(name, HeaderValue::from_static(value))]))
@@ -203,7 +205,10 @@ mod tests {
 
     #[test]
     fn asset_paths_resolve_from_any_depth() {
-        assert_eq!(["/", "/d/notes", "/d/a/b", "/d/a%2F%2Fb"].map(relative_root), ["", "../", "../../", "../"]);
+        assert_eq!(
+            ["/", "/d/notes", "/d/a/b", "/d/a%2F%2Fb"].map(relative_root),
+            ["", "../", "../../", "../"]
+        );
     }
 
     #[test]
@@ -216,7 +221,8 @@ mod tests {
     async fn security_headers_do_not_override_existing_policy() {
         let bare = add_security_headers("text".into_response()).await;
         assert!(GUARDS.iter().all(|(name, value)| bare.headers()[name] == *value));
-        let own = add_security_headers(([(CONTENT_SECURITY_POLICY, policy("x"))], "text").into_response()).await;
+        let own =
+            add_security_headers(([(CONTENT_SECURITY_POLICY, policy("x"))], "text").into_response()).await;
         assert_eq!(own.headers()[CONTENT_SECURITY_POLICY], policy("x"));
         assert_ne!(nonce(), nonce());
     }

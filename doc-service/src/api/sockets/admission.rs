@@ -230,7 +230,10 @@ mod tests {
 
     #[test]
     fn service_reserves_file_descriptors() {
-        assert_eq!(ConnectionLimits::from_file_limit(1_024), ConnectionLimits { strangers: 192, admitted: 576, per_person: 288 });
+        assert_eq!(
+            ConnectionLimits::from_file_limit(1_024),
+            ConnectionLimits { strangers: 192, admitted: 576, per_person: 288 }
+        );
         let all = ConnectionLimits::from_file_limit(OPEN_FILES_NEEDED);
         assert_eq!((all.strangers, all.admitted), (STRANGERS_MAX, CONNECTIONS_MAX));
     }

@@ -17,7 +17,7 @@ use shared::protocol::{InvalidMessage, Message, StateVector};
 use super::identity;
 use super::rate::RateLimiter;
 use crate::auth::{Identity, Permissions};
-use crate::room::{ValidatedEdit, RoomQuery, RoomRequest, presence};
+use crate::room::{RoomQuery, RoomRequest, ValidatedEdit, presence};
 use crate::runtime::outbox::CloseReason;
 
 /// Interval between calls to [`ConnectionState::tick`].
@@ -269,7 +269,8 @@ mod tests {
         let now = Instant::now();
         let mut outputs = Vec::new();
         let frame = Bytes::copy_from_slice(frame);
-        ConnectionState::new(permissions, None, now).on_binary(&frame, now, &mut |output| outputs.push(output));
+        ConnectionState::new(permissions, None, now)
+            .on_binary(&frame, now, &mut |output| outputs.push(output));
         outputs
     }
 
@@ -283,7 +284,8 @@ mod tests {
             outputs(WRITER, &Message::SyncStep1(&vector.encode()).encode()),
             [Output::Ask(RoomQuery::Missing(vector))]
         );
-        let edit = ValidatedEdit { update: LETTER.into(), saves: [(1, 1)].into_iter().collect(), weight_behind: 0 };
+        let edit =
+            ValidatedEdit { update: LETTER.into(), saves: [(1, 1)].into_iter().collect(), weight_behind: 0 };
         assert_eq!(
             outputs(WRITER, &Message::Update(LETTER).encode()),
             [Output::Room(RoomRequest::Edit(edit.clone()))]
@@ -369,7 +371,8 @@ mod tests {
         let ben = Identity { name: Some("Ben".into()), id: None };
         let state = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
         let lie = Message::Awareness(&state(r#"{"user":{"name":"Boss"}}"#)).encode();
-        ConnectionState::new(WRITER, Some(ben), now).on_binary(&lie.into(), now, &mut |output| seen.push(output));
+        ConnectionState::new(WRITER, Some(ben), now)
+            .on_binary(&lie.into(), now, &mut |output| seen.push(output));
         let truth = state(r#"{"user":{"name":"Ben"}}"#);
         assert_eq!(seen, [Output::Room(RoomRequest::Presence(truth.into()))]);
     }

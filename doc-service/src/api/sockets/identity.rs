@@ -16,9 +16,13 @@ use crate::auth::Identity;
 pub(super) fn apply_identity(update: &Bytes, identity: &Identity) -> Bytes {
     let Ok(reports) = awareness::decode(update) else { return update.clone() };
     let states: Vec<Cow<'_, str>> = reports.iter().map(|report| state(report, identity)).collect();
-    let with =
-        |(report, state): (&AwarenessEntry<'_>, _)| AwarenessEntry { client: report.client, clock: report.clock, state };
-    let corrected: Vec<AwarenessEntry<'_>> = reports.iter().zip(states.iter().map(Cow::as_ref)).map(with).collect();
+    let with = |(report, state): (&AwarenessEntry<'_>, _)| AwarenessEntry {
+        client: report.client,
+        clock: report.clock,
+        state,
+    };
+    let corrected: Vec<AwarenessEntry<'_>> =
+        reports.iter().zip(states.iter().map(Cow::as_ref)).map(with).collect();
     awareness::encode(&corrected).into()
 }
 

@@ -23,7 +23,7 @@ use shared::limits::{
 use tokio::sync::watch;
 
 use super::admission::Ticket;
-use crate::auth::{Authorization, Claims, PoolPermit, PermitPool, AccessRole};
+use crate::auth::{AccessRole, Authorization, Claims, PermitPool, PoolPermit};
 use crate::runtime::outbox::CloseReason;
 
 /// Timeout for a large message, from when it gets its permit. The largest message takes this long at one
@@ -147,7 +147,10 @@ impl InboundLimiter {
     /// # Errors
     /// No slot is available.
     pub fn admit_websocket(&self, authorization: &Authorization) -> Result<(), CloseReason> {
-        self.add_grant(DocumentGrant { holder: authorization.claims().holder(), role: authorization.changes() })
+        self.add_grant(DocumentGrant {
+            holder: authorization.claims().holder(),
+            role: authorization.changes(),
+        })
     }
 
     fn add_grant(&self, right: DocumentGrant) -> Result<(), CloseReason> {
@@ -268,7 +271,8 @@ pub(super) mod tests {
 
     /// A newly accepted connection.
     pub(in crate::api::sockets) fn unauthenticated() -> InboundLimiter {
-        let (ticket, _) = Arc::new(Admission::new(ConnectionLimits::from_file_limit(1_024))).register([127, 0, 0, 1].into());
+        let (ticket, _) = Arc::new(Admission::new(ConnectionLimits::from_file_limit(1_024)))
+            .register([127, 0, 0, 1].into());
         InboundLimiter::new(ticket, large_message_permits(), [127, 0, 0, 1].into())
     }
 
@@ -281,10 +285,14 @@ pub(super) mod tests {
 
     impl Client {
         fn new(places: &PermitPool, holder: &str) -> Client {
-            let (incoming, role) =
-                (InboundLimiter { places: places.clone(), ..unauthenticated() }, watch::Sender::new(AccessRole::Write));
+            let (incoming, role) = (
+                InboundLimiter { places: places.clone(), ..unauthenticated() },
+                watch::Sender::new(AccessRole::Write),
+            );
             incoming.begin_messages();
-            incoming.add_grant(DocumentGrant { holder: Some(holder.to_owned()), role: role.subscribe() }).unwrap();
+            incoming
+                .add_grant(DocumentGrant { holder: Some(holder.to_owned()), role: role.subscribe() })
+                .unwrap();
             Client { incoming, state: PermitState::None, role }
         }
 
@@ -294,7 +302,11 @@ pub(super) mod tests {
         }
     }
 
-    fn receive(incoming: &InboundLimiter, state: &mut PermitState, bytes: usize) -> Result<bool, CloseReason> {
+    fn receive(
+        incoming: &InboundLimiter,
+        state: &mut PermitState,
+        bytes: usize,
+    ) -> Result<bool, CloseReason> {
         incoming.record_bytes(bytes);
         let polled = incoming.poll_permit(state, &mut Context::from_waker(Waker::noop()));
         Ok(polled.map_err(|error| limit_violation(&error).unwrap())?.is_ready())

@@ -14,12 +14,12 @@
 pub mod admission;
 pub mod certificate;
 pub mod connection;
+pub mod heartbeat;
 pub mod hocuspocus;
 mod identity;
 pub mod incoming;
 mod linger;
 pub mod listener;
-pub mod heartbeat;
 pub mod rate;
 pub mod sheet;
 pub mod socket;

@@ -10,15 +10,15 @@ use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::time::{Duration, Instant, MissedTickBehavior, interval, sleep};
 use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX, SHEET_MESSAGES_PER_SECOND_MAX};
 
-use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::heartbeat::HeartbeatMode;
+use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::rate::RateLimiter;
-use crate::api::sockets::socket::{read_error_reason, close_gracefully};
+use crate::api::sockets::socket::{close_gracefully, read_error_reason};
 use crate::auth::{Authorization, Permissions};
 use crate::replica::Replicas;
 use crate::replica::registry::Viewer;
-use crate::replica::view::request::{NumberedRequest, BrowserRequest, ViewRequest};
-use crate::replica::view::view_outbox::{ViewWriterAction, ViewOutbox};
+use crate::replica::view::request::{BrowserRequest, NumberedRequest, ViewRequest};
+use crate::replica::view::view_outbox::{ViewOutbox, ViewWriterAction};
 use crate::runtime::outbox::CloseReason;
 
 /// Ping interval.
@@ -85,7 +85,8 @@ async fn read(
     stream: &mut SplitStream<WebSocket>,
     authorization: &Authorization,
 ) -> Option<CloseReason> {
-    let mut rate = RateLimiter::with_limits(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
+    let mut rate =
+        RateLimiter::with_limits(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
     let mut heard_at = Instant::now();
     let mut ticks = interval(PING_EVERY / 4);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -9,7 +9,7 @@ use axum::extract::ws::{CloseFrame, Message, WebSocket};
 use bytes::Bytes;
 use futures_util::stream::{FuturesUnordered, SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
-use rustidocs_document::update::{UpdateLimits, UpdateChunks};
+use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until, timeout};
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, LONG_MESSAGE_BYTES_MIN, PIECE_BYTES};
@@ -19,13 +19,13 @@ use tokio::sync::watch;
 use tokio_tungstenite::tungstenite;
 
 use super::connection::{ConnectionState, Output, REASSURE_EVERY, TICK_EVERY, keepalive_message};
-use super::incoming::{self, InboundLimiter};
 use super::heartbeat::HeartbeatMode;
-use crate::auth::{Authorization, AccessRole};
+use super::incoming::{self, InboundLimiter};
+use crate::auth::{AccessRole, Authorization};
 use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
 use crate::room::{RoomQuery, RoomRequest};
-use crate::runtime::outbox::{CloseReason, OutboxFrame, Outbox, WriterAction};
+use crate::runtime::outbox::{CloseReason, Outbox, OutboxFrame, WriterAction};
 use crate::service::Service;
 
 /// Timeout for the client's reply to a close frame.
@@ -368,7 +368,8 @@ pub(super) async fn split_message(message: Bytes) -> Box<dyn Iterator<Item = Byt
         Ok(protocol::Message::Update(update)) => (message.slice_ref(update), false),
         _ => return Box::new([message].into_iter()),
     };
-    let cut = task::spawn_blocking(move || UpdateChunks::new(update, UpdateLimits::DOCUMENT, PIECE_BYTES)).await;
+    let cut =
+        task::spawn_blocking(move || UpdateChunks::new(update, UpdateLimits::DOCUMENT, PIECE_BYTES)).await;
     let Ok(Ok(pieces)) = cut else { return Box::new([message].into_iter()) };
     let mut pieces = pieces.peekable();
     Box::new(std::iter::from_fn(move || {

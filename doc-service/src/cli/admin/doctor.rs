@@ -17,9 +17,9 @@ use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
 use crate::api::sockets::certificate::Certificate;
 use crate::config::{CertificateFiles, EndpointFlags, StorageFlags};
 use crate::local_node::LocalNode;
+use crate::runtime::cluster_status::{self, NodeStatus};
 use crate::runtime::fetch::Failure;
 use crate::runtime::metrics::disk_bytes;
-use crate::runtime::cluster_status::{self, NodeStatus};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -61,7 +61,8 @@ pub(super) async fn run(
     let mut findings = vec![("limits", check_limits())];
     findings.extend(data.map(|data| ("disk", check_disk(data))));
     findings.extend(tls.as_ref().map(|files| ("certificate", check_certificate(files, now_ms()))));
-    let service = probe::check_local_health(listen, tls.as_ref()).await.map(|()| format!("{listen} is saving edits"));
+    let service =
+        probe::check_local_health(listen, tls.as_ref()).await.map(|()| format!("{listen} is saving edits"));
     let to_do = "Check the service log. If it is running, pass the same --listen and --tls-cert to `doctor`.";
     findings.push(("service", service.map_or_else(|why| Fault(why.to_string(), to_do), Good)));
     match client {
@@ -90,7 +91,10 @@ fn check_limits() -> Finding {
     match files.filter(|files| *files < OPEN_FILES_NEEDED) {
         None => Good("the open file limit is high enough".into()),
         Some(files) => Advice(
-            format!("the limit of {files} open files allows only {} connections", ConnectionLimits::from_file_limit(files).admitted),
+            format!(
+                "the limit of {files} open files allows only {} connections",
+                ConnectionLimits::from_file_limit(files).admitted
+            ),
             "Raise `ulimit -Hn` if you start the service from this shell. Under systemd, set \
              LimitNOFILE=65536.",
         ),
@@ -147,7 +151,8 @@ fn parse_not_after(certificate: BERReader<'_, '_>) -> ASN1Result<i64> {
 }
 
 async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
-    let (nodes, report) = match tokio::try_join!(biased; cluster_status::nodes(client), cluster_status::report(client)) {
+    let (nodes, report) = match tokio::try_join!(biased; cluster_status::nodes(client), cluster_status::report(client))
+    {
         Ok(both) => both,
         Err(why) => return vec![("cluster", Fault(why, "Check the address, the password and the log."))],
     };
@@ -252,7 +257,9 @@ mod tests {
             fs::write(&files.certificate, params.self_signed(&key).unwrap().pem()).unwrap();
             fs::write(&files.key, key.serialize_pem()).unwrap();
             let end_ms = params.not_after.unix_timestamp().unsigned_abs() * 1_000;
-            assert!(matches!(check_certificate(&files, end_ms - 30 * DAY_MS), Good(it) if it.contains("30 more")));
+            assert!(
+                matches!(check_certificate(&files, end_ms - 30 * DAY_MS), Good(it) if it.contains("30 more"))
+            );
             assert!(matches!(check_certificate(&files, end_ms - 9 * DAY_MS), Advice(..)));
             assert!(matches!(check_certificate(&files, end_ms + 1), Fault(..)));
         }

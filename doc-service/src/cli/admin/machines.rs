@@ -9,8 +9,8 @@ use shared::limits::LEAVING_PRIORITY;
 
 use crate::config::invitation::Invitation;
 use crate::local_node::machine::LocalMachine;
-use crate::runtime::fetch::Failure;
 use crate::runtime::cluster_status::{self, NodeStatus};
+use crate::runtime::fetch::Failure;
 
 /// Cluster polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -55,8 +55,9 @@ pub(super) async fn invite(data: &Path) -> Result<(), Failure> {
 pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let (own, name) = (machine.client(), &machine.name);
-    let nodes =
-        cluster_status::nodes(&own).await.map_err(|why| format!("this command requires a running service: {why}"))?;
+    let nodes = cluster_status::nodes(&own)
+        .await
+        .map_err(|why| format!("this command requires a running service: {why}"))?;
     if let Some(silent) = nodes.iter().find(|node| node.info.is_none()) {
         let silent = &silent.machine;
         return Err(format!(
@@ -83,7 +84,8 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
             return Err(format!("{name} cannot leave because all other machines are leaving").into());
         }
         tell(&priority).await;
-        let left = |now: Vec<NodeStatus>| now.iter().filter(|it| it.machine == *name).map(|it| it.slots).sum();
+        let left =
+            |now: Vec<NodeStatus>| now.iter().filter(|it| it.machine == *name).map(|it| it.slots).sum();
         let left = cluster_status::nodes(&own).await.map_or(slots, left);
         if left != slots {
             println!("{name} has {left} slots");
@@ -120,7 +122,11 @@ pub(crate) async fn wait_until_left(machine: &LocalMachine, client: &Client) {
     let (own, mut id) = (machine.client(), None);
     while !machine.has_left() {
         if let (None, Some(node)) = (&id, own.seeds.first()) {
-            id = own.query_node(node, &["CLUSTER", "MYID"]).await.ok().and_then(|id| Some(id.as_str()?.to_owned()));
+            id = own
+                .query_node(node, &["CLUSTER", "MYID"])
+                .await
+                .ok()
+                .and_then(|id| Some(id.as_str()?.to_owned()));
         }
         let asked = Command::new("SISMEMBER").key(REMOVED_KEY).arg(id.clone().unwrap_or_default());
         if client.call(asked.idempotent()).await.is_ok_and(|is_removed| is_removed.as_int() == Some(1)) {

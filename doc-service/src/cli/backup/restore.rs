@@ -16,7 +16,7 @@ use shared::limits::HISTORY_READ_BYTES_MAX;
 use shared::names::DocumentId;
 use zip::ZipArchive;
 
-use super::{ArchivedDocument, CONTENTS, Manifest, ErrorCount, OBJECTS, SECRET, VERSION};
+use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
 use crate::auth::members::Team;
 use crate::auth::{Claims, Identity, links};
 use crate::config::SECRET_FILE;
@@ -26,7 +26,7 @@ use crate::replica::calls::{ApiCall, versions};
 use crate::room::save::load::{EncodedDocument, Size};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
-use crate::store::catalog::{MetaLookup, Meta};
+use crate::store::catalog::{Meta, MetaLookup};
 use crate::store::comments::Comments;
 use crate::store::history;
 use crate::store::history::erasure::REVOKED;
@@ -82,12 +82,16 @@ pub(super) async fn restore(
         let restored = restoring.restore_document(archived).await;
         if let Some(is_same) = faults.record(format_args!("document {}", archived.meta.id), restored) {
             count += 1;
-            folders
-                .extend(is_same.then(|| history::history_dir(archived.meta.id.as_str(), archived.meta.created)));
+            folders.extend(
+                is_same.then(|| history::history_dir(archived.meta.id.as_str(), archived.meta.created)),
+            );
         }
     }
-    let of_others: BTreeSet<_> =
-        contents.documents.iter().map(|it| history::history_dir(it.meta.id.as_str(), it.meta.created)).collect();
+    let of_others: BTreeSet<_> = contents
+        .documents
+        .iter()
+        .map(|it| history::history_dir(it.meta.id.as_str(), it.meta.created))
+        .collect();
     let is_wanted = |folder: &str| folders.contains(folder) || only.is_none() && !of_others.contains(folder);
     faults.record("the history", restoring.restore_objects(is_wanted).await);
     service.auth.audit.record(&restoring.claims, AuditAction::Restored, only, &restoring.time.1).await;

@@ -15,7 +15,7 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-use super::{ArchivedDocument, CONTENTS, Manifest, ErrorCount, OBJECTS, SECRET, VERSION};
+use super::{ArchivedDocument, CONTENTS, ErrorCount, Manifest, OBJECTS, SECRET, VERSION};
 use crate::auth::Claims;
 use crate::auth::authorizer::now_s;
 use crate::config::SECRET_FILE;

@@ -28,7 +28,10 @@ pub(super) fn for_cell(workbook: &Workbook, address: &str) -> Result<CommentAnch
     anchor.map(CommentAnchor::Cell).ok_or_else(|| Problem::invalid("specify a single cell").within("/cell"))
 }
 
-pub(super) fn resolve_in_text(document: &TextDocument, anchors: &[CommentAnchor]) -> Vec<Option<CommentLocation>> {
+pub(super) fn resolve_in_text(
+    document: &TextDocument,
+    anchors: &[CommentAnchor],
+) -> Vec<Option<CommentLocation>> {
     let locator = Locator::new(document);
     let place = |anchor: &CommentAnchor| match anchor {
         CommentAnchor::Text(anchor) => Some(locator.location(anchor, locator.range(anchor)?)),
@@ -37,7 +40,10 @@ pub(super) fn resolve_in_text(document: &TextDocument, anchors: &[CommentAnchor]
     anchors.iter().map(place).collect()
 }
 
-pub(super) fn resolve_in_workbook(workbook: &Workbook, anchors: &[CommentAnchor]) -> Vec<Option<CommentLocation>> {
+pub(super) fn resolve_in_workbook(
+    workbook: &Workbook,
+    anchors: &[CommentAnchor],
+) -> Vec<Option<CommentLocation>> {
     let place = |anchor: &CommentAnchor| match anchor {
         CommentAnchor::Cell(anchor) => anchor.location(workbook),
         CommentAnchor::Text(_) => None,
@@ -51,7 +57,8 @@ pub(super) fn replace(
     anchor: &TextAnchor,
     with: String,
 ) -> Result<Vec<Vec<u8>>, Problem> {
-    let range = Locator::new(document).range(anchor).filter(|range| anchor.matches_at(document.visible(), range));
+    let range =
+        Locator::new(document).range(anchor).filter(|range| anchor.matches_at(document.visible(), range));
     let range = range.ok_or_else(|| {
         let words =
             "the text has changed since this suggestion was made: reject it, or edit the text manually";

@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 use bytes::Bytes;
-use rustidocs_document::users::Author;
 use rustidocs_document::rich::RichTextError;
+use rustidocs_document::users::Author;
 use rustidocs_editor::CommandRejection;
 use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
 use rustidocs_files::{Format, Losses};
@@ -213,7 +213,10 @@ impl CallOptions {
 
 /// Returns `revision` if it satisfies [`CallOptions::if_match`].
 pub(super) fn check_revision(revision: u64, if_match: Option<&[u64]>) -> Result<u64, Problem> {
-    if_match.is_none_or(|wanted| wanted.contains(&revision)).then_some(revision).ok_or_else(Problem::precondition_failed)
+    if_match
+        .is_none_or(|wanted| wanted.contains(&revision))
+        .then_some(revision)
+        .ok_or_else(Problem::precondition_failed)
 }
 
 impl Idempotency {
@@ -320,7 +323,8 @@ impl Problem {
 impl From<CommandRejection> for Problem {
     fn from(refusal: CommandRejection) -> Problem {
         let status = match &refusal {
-            CommandRejection::Edit(EditError::Broken(_)) | CommandRejection::Rich(RichTextError::Broken(_)) => {
+            CommandRejection::Edit(EditError::Broken(_))
+            | CommandRejection::Rich(RichTextError::Broken(_)) => {
                 return Problem::corrupt(refusal);
             }
             CommandRejection::Rich(error) => {

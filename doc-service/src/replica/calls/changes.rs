@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::history::revert::revert_update;
-use rustidocs_document::history::schema::{DiffKind, Changes, Contributor};
+use rustidocs_document::history::schema::{Changes, Contributor, DiffKind};
 use rustidocs_document::history::{Authorship, EditOrigin, Trace, word_diff};
-use rustidocs_document::users::Author;
-use rustidocs_document::users::colors::assign_distinct_colors;
-use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_document::update::parser::Id;
-use rustidocs_document::{DocumentOptions, DocumentKind};
+use rustidocs_document::users::Author;
+use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::users::colors::assign_distinct_colors;
+use rustidocs_document::{DocumentKind, DocumentOptions};
 use rustidocs_runtime::client::document::{CatchUp, LogId};
 use rustidocs_runtime::{rng, task};
 use rustidocs_sheet::{EditError, SheetDocument};
@@ -100,7 +100,12 @@ pub async fn revert(
     let revert = move || {
         let (_held, client) = (held, rng::random_u64() % FIRST_RESERVED_CLIENT);
         let authorship =
-            authorship(&stretch, after, Some(&author), |other| if author.is_same_as(&other) { THEM } else { 0 });
+            authorship(
+                &stretch,
+                after,
+                Some(&author),
+                |other| if author.is_same_as(&other) { THEM } else { 0 },
+            );
         let revert = |trace: &Trace<'_, '_>| {
             if current.kind == DocumentKind::Text {
                 return Ok(revert_update(trace, EditOrigin::By(THEM), Id { client, clock: 0 }));
@@ -167,7 +172,10 @@ fn authorship(
         undone.extend(marked.map(|marked| (entry.id, marked)));
     }
     let mut authorship = Authorship::default();
-    stretch.state.iter().for_each(|state| authorship.add(&state.update, EditOrigin::Earlier, EditOrigin::Earlier));
+    stretch
+        .state
+        .iter()
+        .for_each(|state| authorship.add(&state.update, EditOrigin::Earlier, EditOrigin::Earlier));
     for entry in &stretch.entries {
         let author = Author::decode(&entry.author).unwrap_or_default();
         let is_undone =

@@ -40,7 +40,10 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, P
     let command = T::deserialize(json).map_err(|error| {
         let message = error.to_string();
         let field = message.strip_prefix("missing field `").map(|name| pointer(name.trim_end_matches('`')));
-        Problem { pointer: field.or_else(|| find_invalid_field::<T>(fields, &message)), ..Problem::invalid(message) }
+        Problem {
+            pointer: field.or_else(|| find_invalid_field::<T>(fields, &message)),
+            ..Problem::invalid(message)
+        }
     })?;
     let known = serde_json::to_value(&command).map_err(Problem::invalid)?;
     // Fields omitted on serialization: the old name of `range`, and defaults.

@@ -3,8 +3,8 @@
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::Author;
-use rustidocs_document::users::member::MemberState;
 use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::users::member::MemberState;
 use rustidocs_editor::comments::{
     ChangedThread, CommentAction, CommentAnchor, CommentCommand, CommentError, CommentLocation, Commenter,
     Thread, ThreadList, ThreadState, find_mentions,
@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use sha1::{Digest, Sha1};
 use shared::names::DocumentId;
 
-use super::call::{Body, CallOptions, Idempotency, ReadOp, ApiTask, WriteOp};
+use super::call::{ApiTask, Body, CallOptions, Idempotency, ReadOp, WriteOp};
 use super::{ApiCall, Problem, commands};
 use crate::auth::authorizer::role_in;
-use crate::auth::{Claims, AccessRole};
+use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::store::catalog::Meta;
 use crate::store::comments::{Comments, Threads, random_id};
@@ -80,7 +80,8 @@ impl CommentContext<'_> {
     pub async fn change(self, json: &Value) -> Result<ChangedThread, Problem> {
         let CommentCommand { id, name, mut action } = commands::read(json)?;
         let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));
-        let (meta, comments) = (service.info(self.id).await?, Comments::for_document(&service.client, self.id));
+        let (meta, comments) =
+            (service.info(self.id).await?, Comments::for_document(&service.client, self.id));
         let digest = Sha1::digest(json!([self.claims.holder(), id, action]).to_string());
         let (digest, thread) = (format!("{digest:x}"), action.thread().unwrap_or(&id).to_owned());
         let mentions = self.mentions(&meta, action.text().unwrap_or_default()).await?;
@@ -108,7 +109,8 @@ impl CommentContext<'_> {
     async fn find_anchor(self, meta: &Meta, action: &mut CommentAction) -> Result<(), Problem> {
         let CommentAction::Add { find, cell, anchor, .. } = action else { return Ok(()) };
         match (find.take(), cell.take(), &*anchor, meta.kind) {
-            (Some(place), None, None, DocumentKind::Text) | (None, Some(place), None, DocumentKind::Sheet) => {
+            (Some(place), None, None, DocumentKind::Text)
+            | (None, Some(place), None, DocumentKind::Sheet) => {
                 *anchor = Some(self.read(ReadOp::Anchor(place)).await?);
             }
             (None, None, Some(CommentAnchor::Text(_)), DocumentKind::Text)

@@ -24,12 +24,12 @@ pub(super) mod queue;
 mod read_marks;
 pub mod reads;
 mod receipts;
-mod scratch;
 pub mod schemas;
+mod scratch;
 mod sheet_changes;
 mod text;
 pub mod versions;
 mod workbook;
 mod writer;
 
-pub use call::{CallResponse, ApiCall, Problem};
+pub use call::{ApiCall, CallResponse, Problem};

@@ -11,10 +11,10 @@ use shared::names::DocumentId;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
-use super::call::{CallOptions, ReadOp, ApiTask, WriteOp};
+use super::call::{ApiTask, CallOptions, ReadOp, WriteOp};
 use super::read_marks::ReadMarks;
 use super::writer::ApiWriter;
-use super::{CallResponse, ApiCall, Problem, reads};
+use super::{ApiCall, CallResponse, Problem, reads};
 use crate::replica::registry::{Registry, ReplicaHandle};
 
 /// How long the replica is kept after the last read, and the scratch copy after the last write.

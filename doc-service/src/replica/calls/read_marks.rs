@@ -11,7 +11,7 @@ use shared::names::DocumentId;
 use shared::resp::Value;
 
 use super::Problem;
-use crate::room::save::changes::{SnapshotDiff, KEPT};
+use crate::room::save::changes::{KEPT, SnapshotDiff};
 
 /// Maximum number and total size of the diffs between read states.
 const CHANGES_MAX: usize = 64;
@@ -57,7 +57,9 @@ impl ReadMarks {
         for _ in 0..TRIES {
             let get = Command::new("GET").key(&key);
             let (old, mark) = (client.call(get.clone()).await?, mark.clone());
-            let add = move || (serde_json::to_vec(&ReadMarks::from_value(&old).with(mark)).unwrap_or_default(), old);
+            let add = move || {
+                (serde_json::to_vec(&ReadMarks::from_value(&old).with(mark)).unwrap_or_default(), old)
+            };
             let (new, old) = task::spawn_blocking(add).await.map_err(Problem::corrupt)?;
             if old.as_bytes() == Some(&new) {
                 return Ok(client
@@ -66,8 +68,9 @@ impl ReadMarks {
                     .map(drop)?);
             }
             let set = Command::new("SET").key(&key).arg(new).arg("PX").arg(&kept);
-            if let WatchOutcome::Done(_) =
-                client.watched_transaction(&[&key], vec![get], |now| (now == [old]).then(|| vec![set])).await?
+            if let WatchOutcome::Done(_) = client
+                .watched_transaction(&[&key], vec![get], |now| (now == [old]).then(|| vec![set]))
+                .await?
             {
                 return Ok(());
             }

@@ -18,8 +18,8 @@ use shared::protocol::StateVector;
 
 use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
 use super::read_marks::ReadMark;
-use super::scratch::no_cells;
 use super::schemas::RangeValues;
+use super::scratch::no_cells;
 use super::workbook::{name, resolve_range};
 use super::{CallResponse, Problem, anchors, excerpts};
 use crate::auth::Claims;
@@ -41,7 +41,11 @@ enum CapturedRead {
 /// # Errors
 ///
 /// 406 if there is none.
-pub fn choose_format(kind: DocumentKind, acceptable: &[Format], sheet: Option<&str>) -> Result<Format, Problem> {
+pub fn choose_format(
+    kind: DocumentKind,
+    acceptable: &[Format],
+    sheet: Option<&str>,
+) -> Result<Format, Problem> {
     let fits = |format: &Format| format.supports(kind) && (sheet.is_none() || format.is_single_sheet());
     acceptable.iter().copied().find(fits).ok_or_else(|| {
         let names: Vec<_> =
@@ -101,7 +105,8 @@ pub async fn export(
     acceptable: Vec<Format>,
     sheet: Option<String>,
 ) -> Result<Body, Problem> {
-    let permits = (service.acquire_work_permit(claims).await?, service.memory.reserve_copy(document.weight).await?);
+    let permits =
+        (service.acquire_work_permit(claims).await?, service.memory.reserve_copy(document.weight).await?);
     let exported = task::spawn_blocking(move || {
         let _permits = permits;
         export_encoded(&document, &acceptable, sheet.as_deref())
@@ -135,7 +140,11 @@ pub(super) async fn from_replica(
     }
 }
 
-fn capture(content: &mut ReplicaContent, context: InputContext, read: ReadOp) -> Result<CapturedRead, Problem> {
+fn capture(
+    content: &mut ReplicaContent,
+    context: InputContext,
+    read: ReadOp,
+) -> Result<CapturedRead, Problem> {
     if let ReadOp::Content(formats, sheet) = &read
         && choose_format(content.document().kind(), formats, sheet.as_deref())? == Format::Yjs
     {
@@ -190,7 +199,9 @@ fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem>
                 .then(|| ReadMark { read: text.visible().to_string(), written: None });
             return Ok(CapturedRead::Done(body, mark));
         }
-        ReadOp::Values(..) | ReadOp::Excerpt(_) | ReadOp::Charts(_) | ReadOp::Chart(..) => return Err(no_cells()),
+        ReadOp::Values(..) | ReadOp::Excerpt(_) | ReadOp::Charts(_) | ReadOp::Chart(..) => {
+            return Err(no_cells());
+        }
     };
     Ok(CapturedRead::Done(Body::Json(json), None))
 }

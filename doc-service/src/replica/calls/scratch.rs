@@ -2,9 +2,9 @@
 
 use axum::http::StatusCode;
 use bytes::Bytes;
+use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::users::presence::SheetCursor;
-use rustidocs_document::update::{UpdateLimits, UpdateChunks, Update};
-use rustidocs_document::{ApplyOutcome, BadUpdate, Document, DocumentOptions, DocumentKind};
+use rustidocs_document::{ApplyOutcome, BadUpdate, Document, DocumentKind, DocumentOptions};
 use rustidocs_editor::EditorUser;
 use rustidocs_files::Format;
 use rustidocs_runtime::rng;
@@ -41,8 +41,12 @@ impl Scratch {
         // Random, because two replicas must never share a client id.
         let client = rng::random_u64() & NUMBER_MAX;
         match options.kind {
-            DocumentKind::Text => ScratchText::load(options, client, state).map(|text| Scratch::Text(text.into())),
-            DocumentKind::Sheet => ScratchWorkbook::load(client, state).map(|sheet| Scratch::Workbook(sheet.into())),
+            DocumentKind::Text => {
+                ScratchText::load(options, client, state).map(|text| Scratch::Text(text.into()))
+            }
+            DocumentKind::Sheet => {
+                ScratchWorkbook::load(client, state).map(|sheet| Scratch::Workbook(sheet.into()))
+            }
         }
     }
 
@@ -71,7 +75,8 @@ impl Scratch {
     pub(super) fn apply_client_update(&mut self, update: &[u8]) -> Result<Vec<u8>, Problem> {
         let refused = |bad| Problem::invalid(format!("the Yjs update was rejected: {bad}"));
         for piece in
-            UpdateChunks::new(Bytes::copy_from_slice(update), UpdateLimits::LONG_MESSAGE, PIECE_BYTES).map_err(refused)?
+            UpdateChunks::new(Bytes::copy_from_slice(update), UpdateLimits::LONG_MESSAGE, PIECE_BYTES)
+                .map_err(refused)?
         {
             match self.receive(&piece).map_err(refused)? {
                 ApplyOutcome::New | ApplyOutcome::Known => {}
@@ -99,9 +104,9 @@ impl Scratch {
         }
         match self {
             Scratch::Workbook(workbook) => workbook.restore(state, pending),
-            Scratch::Text(text) => {
-                text.restore(state, pending)?.map_or(Ok(()), |rest| pending.add(vec![self.apply_client_update(&rest)?]))
-            }
+            Scratch::Text(text) => text
+                .restore(state, pending)?
+                .map_or(Ok(()), |rest| pending.add(vec![self.apply_client_update(&rest)?])),
         }
     }
 

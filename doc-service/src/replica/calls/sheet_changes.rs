@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use rustidocs_calc::Values;
-use rustidocs_document::history::schema::{DiffKind, Changes, RowChanges, DiffRun, SheetChanges};
+use rustidocs_document::history::schema::{Changes, DiffKind, DiffRun, RowChanges, SheetChanges};
 use rustidocs_document::history::{EditOrigin, Trace};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{Axis, Cell, CellKey, Sheet, Workbook, cell_origin};

@@ -12,8 +12,8 @@ use shared::protocol::StateVector;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
 use super::read_marks::{ReadMark, ReadMarks};
-use super::scratch::PendingEdit;
 use super::schemas::{CommandResult, CommandResults};
+use super::scratch::PendingEdit;
 use super::{Problem, commands};
 use crate::room::save::changes::SnapshotDiff;
 use crate::room::save::external_write;
@@ -34,8 +34,8 @@ impl ScratchText {
         client: ClientId,
         state: &[u8],
     ) -> Result<ScratchText, BadUpdate> {
-        let document =
-            TextDocument::from_document(Document::load(options, client, state)?).map_err(|_| BadUpdate::Engine)?;
+        let document = TextDocument::from_document(Document::load(options, client, state)?)
+            .map_err(|_| BadUpdate::Engine)?;
         Ok(ScratchText { document, seen: ReadMarks::default(), mark: None })
     }
 
@@ -71,8 +71,14 @@ impl ScratchText {
         let is_edited = !typed.hunks.is_empty();
         let known: Vec<SnapshotDiff> = [typed].into_iter().chain(seen.changes).collect();
         let changes = if is_conditional { &[][..] } else { &known };
-        let (text, hunks) =
-            ExternalWrite { text: &normalize_newlines(written), current: &current, changes, is_edited, now_ms }.merge();
+        let (text, hunks) = ExternalWrite {
+            text: &normalize_newlines(written),
+            current: &current,
+            changes,
+            is_edited,
+            now_ms,
+        }
+        .merge();
         let update = external_write::update(&mut self.document, &text, &hunks);
         pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])?;
         let change = SnapshotDiff { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
@@ -92,7 +98,8 @@ impl ScratchText {
         if is_plain {
             let (text, current) = (earlier.visible().to_string(), self.document.visible().to_string());
             let (text, hunks) =
-                ExternalWrite { text: &text, current: &current, changes: &[], is_edited: false, now_ms: 0 }.merge();
+                ExternalWrite { text: &text, current: &current, changes: &[], is_edited: false, now_ms: 0 }
+                    .merge();
             let update = external_write::update(&mut self.document, &text, &hunks);
             pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])?;
         }

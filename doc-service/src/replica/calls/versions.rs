@@ -11,10 +11,10 @@ use shared::names::DocumentId;
 use super::Problem;
 use crate::auth::Claims;
 use crate::room::request::NOTHING;
-use crate::room::save::load::{self, EncodedDocument};
 use crate::room::save::initial_content::{InitialContent, publish};
+use crate::room::save::load::{self, EncodedDocument};
 use crate::service::Service;
-use crate::store::catalog::{CatalogError, MetaLookup, Meta};
+use crate::store::catalog::{CatalogError, Meta, MetaLookup};
 use crate::store::comments::Comments;
 use crate::store::history::HistoryStore;
 use crate::store::history::timeline::Timeline;
@@ -64,7 +64,8 @@ pub async fn state(
     id: &DocumentId,
     version: &str,
 ) -> Result<(LogId, DocumentOptions, EncodedDocument), Problem> {
-    let (history, meta, _turn) = (history(service)?, service.info(id).await?, service.acquire_work_permit(claims).await?);
+    let (history, meta, _turn) =
+        (history(service)?, service.info(id).await?, service.acquire_work_permit(claims).await?);
     let content = content(&history.timeline(&meta).await?, version).await?;
     Ok((content.position, meta.options(), load::encode(&service.memory, meta.options(), content).await?))
 }
@@ -81,7 +82,10 @@ pub async fn create(
     position: LogId,
 ) -> Result<(), CatalogError> {
     let (EncodedDocument { kind, update, weight }, weight_max) = (content, service.memory.load_max());
-    let whole = service.memory.with_copy(weight, move || InitialContent::from_state(kind, update, weight_max)).await??;
+    let whole = service
+        .memory
+        .with_copy(weight, move || InitialContent::from_state(kind, update, weight_max))
+        .await??;
     if service.catalog.find(&meta.id).await? == MetaLookup::Deleted {
         // Edits in flight during the deletion started a new log.
         service.client.call(Command::new("DEL").key(meta.id.log_key()).idempotent()).await?;
@@ -94,8 +98,13 @@ pub async fn create(
 /// # Errors
 ///
 /// Another document has taken its id, or it cannot be loaded right now.
-pub async fn undelete(service: &Service, claims: &Claims, trashed: &TrashedDocument) -> Result<Meta, Problem> {
-    let (history, meta, turn) = (history(service)?, restored_meta(trashed, now_ms())?, service.acquire_work_permit(claims).await?);
+pub async fn undelete(
+    service: &Service,
+    claims: &Claims,
+    trashed: &TrashedDocument,
+) -> Result<Meta, Problem> {
+    let (history, meta, turn) =
+        (history(service)?, restored_meta(trashed, now_ms())?, service.acquire_work_permit(claims).await?);
     let content = history.last_content(trashed).await?;
     let (position, document) =
         (content.position, load::encode(&service.memory, meta.options(), content).await?);

@@ -7,17 +7,21 @@ use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::{ApplyOutcome, BadUpdate, READ_ONLY_CLIENT};
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::values::CellValue;
-use rustidocs_editor::{CommandLimits, Command, CommandNotice, Operation, RangeRef, CommandRejection, EditorUser};
+use rustidocs_editor::{
+    Command, CommandLimits, CommandNotice, CommandRejection, EditorUser, Operation, RangeRef,
+};
 use rustidocs_files::text::{self, CsvDialect};
-use rustidocs_files::{self as files, Format, Losses, ImportOptions};
+use rustidocs_files::{self as files, Format, ImportOptions, Losses};
 use rustidocs_runtime::rng;
-use rustidocs_sheet::{Axis, CellRange, WorkbookChange, SheetEdit, Position, Sheet, SheetDocument, Workbook, formula};
+use rustidocs_sheet::{
+    Axis, CellRange, Position, Sheet, SheetDocument, SheetEdit, Workbook, WorkbookChange, formula,
+};
 use serde_json::{Value, json};
 use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
-use super::scratch::PendingEdit;
 use super::schemas::{CommandResult, CommandResults, ReplaceResult};
+use super::scratch::PendingEdit;
 use super::{Problem, commands};
 use crate::store::export::COMPUTE_DEADLINE;
 
@@ -80,8 +84,9 @@ impl ScratchWorkbook {
         // Undo only reverts commands from the same request.
         self.document.remove_author(user.id);
         for (pointer, command) in commands::list(request)? {
-            let result =
-                pending.check_deadline().and_then(|()| self.command(user, commands::read(&command)?, pending));
+            let result = pending
+                .check_deadline()
+                .and_then(|()| self.command(user, commands::read(&command)?, pending));
             results.push(result.map_err(|problem| problem.within(&pointer))?);
         }
         Ok(json!(CommandResults { results }))
@@ -194,10 +199,14 @@ impl ScratchWorkbook {
 }
 
 /// Resolves an address, a defined name, or a whole sheet to a range.
-pub(super) fn resolve_range<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
+pub(super) fn resolve_range<'w>(
+    workbook: &'w Workbook,
+    address: &str,
+) -> Result<(&'w Sheet, CellRange), Problem> {
     let first = SheetScope::new(workbook, "")?.sheet.id();
-    let cells =
-        workbook.resolve_location(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
+    let cells = workbook
+        .resolve_location(address, first)
+        .and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
     let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
     let unquoted = address.strip_prefix('\'').and_then(|name| name.strip_suffix('\''));
     let sheet = workbook.sheet_named(&unquoted.map_or(address.to_owned(), |name| name.replace("''", "'")));

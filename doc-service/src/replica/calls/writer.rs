@@ -62,8 +62,17 @@ impl ApiWriter {
         let LoadedDocument { document, connection, memory, events } =
             load(&registry.service, &id, move |state| Scratch::load(options, state)).await?;
         let (sent, saved, people, shown) = Default::default();
-        let mut writer =
-            ApiWriter { registry, id, connection, scratch: Some(document), memory, sent, saved, people, shown };
+        let mut writer = ApiWriter {
+            registry,
+            id,
+            connection,
+            scratch: Some(document),
+            memory,
+            sent,
+            saved,
+            people,
+            shown,
+        };
         writer.receive(Ok(events)).await?;
         Ok(writer)
     }
@@ -73,15 +82,21 @@ impl ApiWriter {
         self.scratch.is_some()
     }
 
-    pub(super) async fn execute(&mut self, options: CallOptions, write: WriteOp) -> Result<CallResponse, Problem> {
+    pub(super) async fn execute(
+        &mut self,
+        options: CallOptions,
+        write: WriteOp,
+    ) -> Result<CallResponse, Problem> {
         let context = options.input_context();
         let CallOptions { mut author, holder, if_match, idempotency, .. } = options;
         let name = author.name.take().or(author.id.clone()).unwrap_or(NAMELESS.to_owned());
         author.name = Some(name.clone());
         let user = EditorUser { context, bounds: CommandLimits::Shared, ..EditorUser::writer(&name) };
         let service = self.registry.service.clone();
-        let is_slow =
-            matches!(write, WriteOp::Content(Format::Csv | Format::Tsv | Format::Xlsx, ..) | WriteOp::Restore(_));
+        let is_slow = matches!(
+            write,
+            WriteOp::Content(Format::Csv | Format::Tsv | Format::Xlsx, ..) | WriteOp::Restore(_)
+        );
         let _permit = if is_slow { Some(service.exports.acquire(holder.clone()).await?) } else { None };
         let receipts = idempotency
             .as_ref()
@@ -241,7 +256,8 @@ impl ApiWriter {
             let scratch = self.scratch.as_mut().ok_or_else(CloseReason::reloading)?;
             match event {
                 RoomEvent::Edit { update, .. } | RoomEvent::Missed(update) => {
-                    if scratch.receive(&update).map_err(|_| CloseReason::reloading())? != ApplyOutcome::Known {
+                    if scratch.receive(&update).map_err(|_| CloseReason::reloading())? != ApplyOutcome::Known
+                    {
                         self.memory.grow(&update);
                     }
                 }
@@ -274,8 +290,8 @@ impl ApiWriter {
     /// Shows collaborators that an API client is writing, and where.
     async fn show_presence(&mut self, name: String, cursor: Option<SheetCursor>) {
         let entry = self.shown.entry(name);
-        let (client, written_at) =
-            entry.or_insert_with_key(|name| (self.people.join(Collaborator::new(name, None)), Instant::now()));
+        let (client, written_at) = entry
+            .or_insert_with_key(|name| (self.people.join(Collaborator::new(name, None)), Instant::now()));
         *written_at = Instant::now();
         self.people.update(*client, |present| present.cursor = cursor);
         self.announce().await;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use rustidocs_document::users::Author;
 use rustidocs_document::text::Delta;
+use rustidocs_document::users::Author;
 use rustidocs_editor::values::CellValue;
 use rustidocs_sheet::Position;
 use serde::{Serialize, Serializer};
@@ -20,13 +20,13 @@ pub struct Event {
     #[schema(required)]
     author: Option<Author>,
     #[serde(flatten)]
-    news: News,
+    news: EventPayload,
 }
 
 /// An event's payload.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(tag = "type", rename_all = "lowercase")]
-pub enum News {
+pub enum EventPayload {
     /// The full content. Replaces the client's state.
     Content {
         /// The content of a text document.
@@ -63,7 +63,7 @@ impl Serialize for Cells {
 }
 
 /// Encodes an event as one line of JSON.
-pub(super) fn encode(id: String, author: Option<Author>, news: News) -> Bytes {
+pub(super) fn encode(id: String, author: Option<Author>, news: EventPayload) -> Bytes {
     serde_json::to_vec(&Event { id, author, news }).unwrap_or_default().into()
 }
 

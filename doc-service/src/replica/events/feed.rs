@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_document::users::Author;
 use rustidocs_document::text::Delta;
+use rustidocs_document::users::Author;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{FEED_FOLLOWERS_MAX, FEED_PENDING_MAX};

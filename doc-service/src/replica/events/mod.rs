@@ -15,7 +15,7 @@ pub(super) mod snapshot;
 
 use bytes::Bytes;
 
-use crate::runtime::outbox::{CloseReason, OutboxFrame, Outbox, WriterAction};
+use crate::runtime::outbox::{CloseReason, Outbox, OutboxFrame, WriterAction};
 
 /// One client's event stream. Dropping it unsubscribes.
 #[derive(Debug)]

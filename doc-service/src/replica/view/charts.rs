@@ -80,7 +80,8 @@ impl ChartCache {
         svg.hash(&mut hasher);
         let hash = hasher.finish();
         self.0.push_back(CachedImage { plot, is_dark, svg: svg.clone(), hash });
-        let bytes = |kept: &VecDeque<CachedImage>| kept.iter().map(|picture| picture.svg.len()).sum::<usize>();
+        let bytes =
+            |kept: &VecDeque<CachedImage>| kept.iter().map(|picture| picture.svg.len()).sum::<usize>();
         while self.0.len() > CHART_KEPT_MAX || bytes(&self.0) > CHART_KEPT_BYTES_MAX {
             self.0.pop_front();
         }
@@ -172,7 +173,7 @@ pub(super) fn depends_on_cells(sheet: &Sheet, cells: &[Position]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::{SheetAction, CellRange, ChartAction, SheetDocument};
+    use rustidocs_sheet::{CellRange, ChartAction, SheetAction, SheetDocument};
 
     use super::*;
 

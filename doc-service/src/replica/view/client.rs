@@ -16,11 +16,15 @@ use super::request::RequestError;
 use super::search::Search;
 use super::tables::TableUpdate;
 use super::view_outbox::ViewOutbox;
-use super::view_update::{RebasedDraft, ClipboardFormats, ActionProgress, ShownNotice};
+use super::view_update::{ActionProgress, ClipboardFormats, RebasedDraft, ShownNotice};
 
 /// A new browser's viewport, until it reports its own.
-const FIRST_VIEW: BrowserViewport =
-    BrowserViewport { rows: 0..40, cols: 0..12, frozen: Position { row: 0, col: 0 }, outside: BTreeSet::new() };
+const FIRST_VIEW: BrowserViewport = BrowserViewport {
+    rows: 0..40,
+    cols: 0..12,
+    frozen: Position { row: 0, col: 0 },
+    outside: BTreeSet::new(),
+};
 
 /// Maximum number of unsaved actions tracked individually. Beyond that, the oldest is merged into the next.
 const UNSAVED_MAX: usize = 1_024;

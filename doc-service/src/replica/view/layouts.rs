@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use rustidocs_editor::reference::SheetScope;
-use rustidocs_editor::{Command, Draft, CommandRejection};
+use rustidocs_editor::{Command, CommandRejection, Draft};
 use rustidocs_sheet::{EditError, Workbook};
 use shared::limits::SHEET_LAYOUTS_MAX;
 
@@ -44,7 +44,12 @@ impl Layouts {
 
     /// Rewrites a command's formula that was written in the layout `seen`. Rejects it if its references can
     /// no longer be resolved.
-    pub(super) fn rebase(&mut self, command: &mut Command, seen: u64, now: &Workbook) -> Result<(), CommandRejection> {
+    pub(super) fn rebase(
+        &mut self,
+        command: &mut Command,
+        seen: u64,
+        now: &Workbook,
+    ) -> Result<(), CommandRejection> {
         if command.operation.formula().is_none() || seen == self.current(now) {
             return Ok(());
         }

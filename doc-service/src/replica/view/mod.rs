@@ -45,13 +45,13 @@ pub(super) mod browsers;
 pub mod charts;
 pub mod client;
 mod layouts;
-pub mod tabs;
 pub mod request;
 mod search;
 pub mod session;
 mod shown_cell;
 mod summary;
 pub mod tables;
+pub mod tabs;
 pub mod view_outbox;
 pub mod view_update;
 

@@ -1,6 +1,6 @@
 //! Messages from a browser, see [`super`].
 
-use rustidocs_editor::{Command, Index, RangeRef, CommandRejection};
+use rustidocs_editor::{Command, CommandRejection, Index, RangeRef};
 use rustidocs_sheet::EditError;
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::data::search::SearchQuery;

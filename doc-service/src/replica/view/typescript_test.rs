@@ -38,7 +38,8 @@ fn web_message_types_are_up_to_date() {
     all.visit::<ViewRequest>();
     all.visit::<ViewUpdate>();
     all.visit::<ActionProgress>();
-    let declarations = all.1.values().map(|declaration| format!("\nexport {}\n", strip_comments(declaration)));
+    let declarations =
+        all.1.values().map(|declaration| format!("\nexport {}\n", strip_comments(declaration)));
     let due: String = [HEAD.to_owned()].into_iter().chain(declarations).collect();
     if std::fs::read_to_string(FILE).ok().as_ref() != Some(&due) {
         std::fs::write(FILE, due).unwrap();

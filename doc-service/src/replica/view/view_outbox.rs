@@ -70,7 +70,11 @@ impl ViewOutbox {
         loop {
             let next = {
                 let mut next = self.shared.next.lock();
-                if let ViewWriterAction::Update(_) = *next { std::mem::take(&mut *next) } else { next.clone() }
+                if let ViewWriterAction::Update(_) = *next {
+                    std::mem::take(&mut *next)
+                } else {
+                    next.clone()
+                }
             };
             if next != ViewWriterAction::Nothing {
                 self.taken.notify_one();

@@ -342,7 +342,11 @@ pub struct ClipboardFormats {
 
 impl ActiveCellContent {
     /// Returns the content of a user's active cell. `None` if there is none, or it was deleted.
-    pub(super) fn for_user(workbook: &Workbook, values: &Values, user: &EditorUser) -> Option<ActiveCellContent> {
+    pub(super) fn for_user(
+        workbook: &Workbook,
+        values: &Values,
+        user: &EditorUser,
+    ) -> Option<ActiveCellContent> {
         let SelectedCells { sheet: id, active, .. } = user.selected.as_ref()?;
         let sheet = workbook.sheet(id)?;
         let (row, col) = sheet.position(*active)?;

@@ -18,7 +18,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::auth::quota::QuotaPermit;
 use crate::room::save::load::EncodedDocument;
-use crate::room::{self, Context, ParticipantId, RoomQuery, RoomRequest, RoomMessage};
+use crate::room::{self, Context, ParticipantId, RoomMessage, RoomQuery, RoomRequest};
 use crate::runtime::outbox::{CloseReason, Outbox};
 
 /// Timeout for opening a document for a waiting client.

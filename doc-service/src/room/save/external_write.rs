@@ -17,7 +17,7 @@ use bytes::Bytes;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_catalog::set_missing;
 use rustidocs_document::text::normalize_newlines;
-use rustidocs_document::update::{UpdateLimits, UpdateChunks, Update};
+use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient};
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -30,11 +30,11 @@ use shared::protocol::Message;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 use shared::resp::Value;
 
-use super::changes::{self, SnapshotDiff, Hunk};
+use super::changes::{self, Hunk, SnapshotDiff};
 use super::load;
 use super::merge::ExternalWrite;
 use super::snapshot::{self, StoredKeys, WHOLE_LOG};
-use crate::store::catalog::{Catalog, CatalogError, MetaLookup, Meta};
+use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::export;
 use crate::store::memory::MemoryBudget;
 
@@ -58,7 +58,11 @@ const TOO_LONG: &str = "the value is too long";
 /// # Errors
 ///
 /// A request to the cluster failed, or the document cannot be loaded.
-pub async fn ingest(catalog: &Catalog, memory: &MemoryBudget, id: &DocumentId) -> Result<MetaLookup, CatalogError> {
+pub async fn ingest(
+    catalog: &Catalog,
+    memory: &MemoryBudget,
+    id: &DocumentId,
+) -> Result<MetaLookup, CatalogError> {
     let client = catalog.client();
     for _ in 0..TRIES {
         let (stored, _) = StoredKeys::read(client, id, Vec::new()).await?;
@@ -235,8 +239,14 @@ impl ForeignValue {
         let typed = SnapshotDiff::from_typing(overwritten, current, self.now_ms);
         let changes = [std::slice::from_ref(&typed), &self.changes].concat();
         let (is_edited, now_ms) = (self.is_edited, self.now_ms);
-        let (text, hunks) =
-            ExternalWrite { text: &normalize_newlines(written), current, changes: &changes, is_edited, now_ms }.merge();
+        let (text, hunks) = ExternalWrite {
+            text: &normalize_newlines(written),
+            current,
+            changes: &changes,
+            is_edited,
+            now_ms,
+        }
+        .merge();
         let set = SnapshotDiff { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
         let mut edits = Vec::new();
         if !set.hunks.is_empty() {
@@ -249,7 +259,10 @@ impl ForeignValue {
             if text.len() > current.len() && weight.growth() > self.weight_left {
                 return Err(TOO_LONG);
             }
-            edits.extend(UpdateChunks::new(update.into(), UpdateLimits::DOCUMENT, PIECE_BYTES).map_err(|_| TOO_LONG)?);
+            edits.extend(
+                UpdateChunks::new(update.into(), UpdateLimits::DOCUMENT, PIECE_BYTES)
+                    .map_err(|_| TOO_LONG)?,
+            );
         }
         Ok(MergedValue { edits, text, changes: [typed, set] })
     }
@@ -332,7 +345,8 @@ mod tests {
         let refused = value(DocumentKind::Text, None, &[0xff]).merge().unwrap_err();
         assert_eq!((refused.why, refused.restored.as_deref()), ("the value is not valid UTF-8", Some("")));
         assert!(value(DocumentKind::Sheet, None, b"1,2").merge().unwrap_err().why.contains("sheet"));
-        let refused = value(DocumentKind::Text, Some(&document_with("short")), &[b'x'; 1 << 19]).merge().unwrap_err();
+        let refused =
+            value(DocumentKind::Text, Some(&document_with("short")), &[b'x'; 1 << 19]).merge().unwrap_err();
         assert_eq!((refused.why, refused.restored.as_deref()), (TOO_LONG, Some("short")));
     }
 

@@ -29,7 +29,11 @@ impl InitialContent {
     /// # Errors
     ///
     /// The state is corrupt or exceeds `weight_max`.
-    pub fn from_state(kind: DocumentKind, state: Bytes, weight_max: usize) -> Result<InitialContent, CatalogError> {
+    pub fn from_state(
+        kind: DocumentKind,
+        state: Bytes,
+        weight_max: usize,
+    ) -> Result<InitialContent, CatalogError> {
         let Size { weight, .. } = Size::of_entry(&state);
         if weight > weight_max {
             return Err(CatalogError::TooBig(weight));

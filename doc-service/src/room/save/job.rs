@@ -8,9 +8,9 @@ use rustidocs_calc::has_formulas;
 use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_catalog::set_missing;
 use rustidocs_document::guard::EnginePanic;
-use rustidocs_document::users::Author;
 use rustidocs_document::update::Update;
-use rustidocs_document::{Document, DocumentOptions, DocumentKind, READ_ONLY_CLIENT, text};
+use rustidocs_document::users::Author;
+use rustidocs_document::{Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, text};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogEntry, LogId, StoredState};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
@@ -25,7 +25,7 @@ use super::changes::{self, SnapshotDiff};
 use super::load::{Size, is_edit};
 use super::snapshot::{self, StoredKeys};
 use super::{external_write, lease};
-use crate::store::catalog::{Catalog, CatalogError, MetaLookup, Meta};
+use crate::store::catalog::{Catalog, CatalogError, Meta, MetaLookup};
 use crate::store::export::{ExportError, LiveWorkbooks, WorkbookState};
 use crate::store::history::HistoryStore;
 use crate::store::history::archive::TrimmedLog;
@@ -233,14 +233,20 @@ impl SaveJob {
         }
         let permit = self
             .memory
-            .reserve_copy(if with_state || self.options.kind == DocumentKind::Sheet { self.weight } else { 0 })
+            .reserve_copy(if with_state || self.options.kind == DocumentKind::Sheet {
+                self.weight
+            } else {
+                0
+            })
             .await?;
-        let Capture { content, state } = self.request(|reply| SaveRequest::Capture { with_state, reply }).await?;
+        let Capture { content, state } =
+            self.request(|reply| SaveRequest::Capture { with_state, reply }).await?;
         let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
         let (mut size, mut is_upload_due) = (None, false);
         if let Some(state) = state {
             if let Some(history) = &self.history {
-                let (keep, is_due) = history.archive_commands(&self.id, &trimmed, self.position, &state.update);
+                let (keep, is_due) =
+                    history.archive_commands(&self.id, &trimmed, self.position, &state.update);
                 commands.extend(keep);
                 is_upload_due = is_due;
             }
@@ -406,7 +412,9 @@ impl SaveJob {
             let waiting: usize = waiting.iter().map(|update| Size::of_entry(update).weight).sum();
             Some((commands, Size { bytes: update.len(), weight: weight.own.max(least_weight) + waiting }))
         });
-        writing.await?.ok_or_else(|| SaveAbort::Saved(SaveOutcome::Damaged("failed to read back the state".into())))
+        writing
+            .await?
+            .ok_or_else(|| SaveAbort::Saved(SaveOutcome::Damaged("failed to read back the state".into())))
     }
 
     /// Moves a modified document to the top of its list. Returns the command for its metadata.
@@ -436,6 +444,8 @@ impl SaveJob {
     async fn request<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> SaveRequest) -> Result<T, SaveAbort> {
         let (reply, answer) = oneshot::channel();
         let _ = self.room.send(ask(reply)).await;
-        answer.await.map_err(|_| SaveAbort::Saved(SaveOutcome::Failed("the document is being reloaded".into())))
+        answer
+            .await
+            .map_err(|_| SaveAbort::Saved(SaveOutcome::Failed("the document is being reloaded".into())))
     }
 }

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use rustidocs_document::update::Update;
-use rustidocs_document::{BadUpdate, Document, DocumentOptions, DocumentKind, READ_ONLY_CLIENT, rebuild};
+use rustidocs_document::{BadUpdate, Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, rebuild};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_sheet::document::genesis::genesis;
@@ -137,7 +137,8 @@ pub(super) fn merge_as(
     content: CatchUp,
 ) -> Result<LoadResult, CatalogError> {
     let state = state_of(&content);
-    let mut document = Document::load(options, client, state).and_then(with_first_sheet).map_err(corruption_error)?;
+    let mut document =
+        Document::load(options, client, state).and_then(with_first_sheet).map_err(corruption_error)?;
     let updates: Vec<&[u8]> = content.entries.iter().map(|entry| &entry.update[..]).collect();
     let refused = document.apply_log(&updates).iter().filter(|applied| applied.is_err()).count();
     if !document.is_broken() {
@@ -182,7 +183,9 @@ pub async fn load_encoded(
     let content = DocumentClient::new(client, id).load().await?;
     let options = match found {
         MetaLookup::Document(meta) => meta.options(),
-        MetaLookup::Nothing if content.state.is_some() || !content.entries.is_empty() => DocumentKind::Text.into(),
+        MetaLookup::Nothing if content.state.is_some() || !content.entries.is_empty() => {
+            DocumentKind::Text.into()
+        }
         MetaLookup::Nothing | MetaLookup::Deleted => return Err(CatalogError::Unknown(id.clone())),
     };
     encode(memory, options, content).await
@@ -203,8 +206,9 @@ pub async fn encode(
     if let Some(update) = weighed.complete_state(kind).cloned() {
         return Ok(EncodedDocument { kind, update, weight });
     }
-    let encode =
-        move || merge(options, weighed.content)?.document.encode_since(&StateVector::new()).map_err(corruption_error);
+    let encode = move || {
+        merge(options, weighed.content)?.document.encode_since(&StateVector::new()).map_err(corruption_error)
+    };
     Ok(EncodedDocument { kind, update: memory.with_copy(weight, encode).await??.into(), weight })
 }
 
@@ -268,7 +272,8 @@ mod tests {
         let content = CatchUp { state: None, entries: entries(updates), position: LogId::START };
         assert_eq!(text::plain_text(&merge(DocumentKind::Text, content).unwrap().document).unwrap(), "ab");
         let state = Some(StoredState { covers: LogId::START, update: Bytes::from_static(b"no update") });
-        let damaged = merge(DocumentKind::Text, CatchUp { state, entries: Vec::new(), position: LogId::START });
+        let damaged =
+            merge(DocumentKind::Text, CatchUp { state, entries: Vec::new(), position: LogId::START });
         assert!(matches!(damaged, Err(CatalogError::Damaged(_))));
     }
 }

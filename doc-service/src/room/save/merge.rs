@@ -9,7 +9,7 @@
 
 use rustidocs_runtime::time::Duration;
 
-use super::changes::{self, SnapshotDiff, Hunk};
+use super::changes::{self, Hunk, SnapshotDiff};
 
 /// A snapshot replaced within this time can be the base of any similar text. An older one must be very
 /// similar, and the text must do more than delete.

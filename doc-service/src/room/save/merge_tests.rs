@@ -15,7 +15,8 @@ struct Scenario {
 impl Scenario {
     /// Starts from these snapshots of users' typing, 3 s apart.
     fn from_snapshots(snapshots: &[&str]) -> Scenario {
-        let mut story = Scenario { text: snapshots[0].into(), changes: Vec::new(), now_ms: 0, is_edited: false };
+        let mut story =
+            Scenario { text: snapshots[0].into(), changes: Vec::new(), now_ms: 0, is_edited: false };
         snapshots[1..].iter().for_each(|snapshot| story.user_types(snapshot));
         story
     }
@@ -32,7 +33,8 @@ impl Scenario {
     }
 
     fn set(&mut self, text: &str) -> &str {
-        let changes = [&[SnapshotDiff::from_typing(&self.text, &self.text, self.now_ms)], &self.changes[..]].concat();
+        let changes =
+            [&[SnapshotDiff::from_typing(&self.text, &self.text, self.now_ms)], &self.changes[..]].concat();
         let (current, is_edited, now_ms) = (&self.text, self.is_edited, self.now_ms);
         let (merged, hunks) = ExternalWrite { text, current, changes: &changes, is_edited, now_ms }.merge();
         let mut back = merged.clone();
@@ -50,18 +52,28 @@ impl Scenario {
 fn user_insertions_and_deletions_unseen_by_script_are_preserved() {
     let snapshots =
         ["round 1\nmilk and tea, hel", "round 1\nmilk and tea, hello you", "round 1\ntea, hello you all"];
-    assert_eq!(Scenario::from_snapshots(&snapshots).set("round 2\nmilk and tea, hel"), "round 2\ntea, hello you all");
+    assert_eq!(
+        Scenario::from_snapshots(&snapshots).set("round 2\nmilk and tea, hel"),
+        "round 2\ntea, hello you all"
+    );
     assert_eq!(
         Scenario::from_snapshots(&snapshots).set("round 1\nmilk and tea, hel\nP.S."),
         "round 1\ntea, hello you all\nP.S."
     );
-    assert_eq!(Scenario::from_snapshots(&snapshots).set(snapshots[0]), snapshots[2], "a script that changed nothing");
+    assert_eq!(
+        Scenario::from_snapshots(&snapshots).set(snapshots[0]),
+        snapshots[2],
+        "a script that changed nothing"
+    );
 }
 
 #[test]
 fn rewriting_or_appending_script_never_deletes_unseen_text() {
     let snapshots = ["pears\napples\nplums\n", "pears\napples\nplums\nand then the"];
-    assert_eq!(Scenario::from_snapshots(&snapshots).set("PEARS\nAPPLES\nPLUMS\n"), "PEARS\nAPPLES\nPLUMS\nand then the");
+    assert_eq!(
+        Scenario::from_snapshots(&snapshots).set("PEARS\nAPPLES\nPLUMS\n"),
+        "PEARS\nAPPLES\nPLUMS\nand then the"
+    );
     assert!(Scenario::from_snapshots(&snapshots).set("apples\npears\nplums\n").ends_with("and then the"));
     let more = "Wash and cut them, then boil the rest.";
     assert_eq!(

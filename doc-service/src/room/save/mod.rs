@@ -31,10 +31,10 @@
 
 pub mod changes;
 pub mod external_write;
+pub mod initial_content;
 pub mod job;
 pub mod lease;
 pub mod load;
 pub(crate) mod merge;
 pub mod snapshot;
 pub mod ticker;
-pub mod initial_content;

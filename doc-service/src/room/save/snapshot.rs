@@ -11,7 +11,7 @@ use shared::names::DocumentId;
 use shared::resp::Value;
 
 use crate::store::catalog::{CatalogError, MetaLookup};
-use crate::store::history::archive::{PROGRESS_FIELD, HistoryProgress};
+use crate::store::history::archive::{HistoryProgress, PROGRESS_FIELD};
 use crate::store::memory;
 
 /// The `doc:{ID}:meta` field holding the snapshot digest.
@@ -118,7 +118,13 @@ impl StoredKeys {
 
 /// Builds the commands that write a snapshot of the log up to `shows`. `is_state` is true if the transaction
 /// also writes the matching state.
-pub fn write(id: &DocumentId, kind: DocumentKind, readable: &str, shows: LogId, is_state: bool) -> Vec<Command> {
+pub fn write(
+    id: &DocumentId,
+    kind: DocumentKind,
+    readable: &str,
+    shows: LogId,
+    is_state: bool,
+) -> Vec<Command> {
     let note = Command::new("HSET").key(id.meta_key()).arg(DIGEST_FIELD).arg(digest(readable.as_bytes()));
     let mut commands = vec![
         Command::new("SET").key(id.snapshot_key()).arg(readable),

@@ -10,7 +10,7 @@ use shared::protocol::{Message, StateVector};
 use super::{Effects, Publication, Room, encode_message};
 use crate::room::echo;
 use crate::room::participants::{Gap, ParticipantId};
-use crate::room::request::{ValidatedEdit, NOTHING};
+use crate::room::request::{NOTHING, ValidatedEdit};
 use crate::runtime::outbox::CloseReason;
 
 impl Room {
@@ -64,7 +64,13 @@ impl Room {
         }
     }
 
-    pub(super) fn apply_offline_edits(&mut self, from: ParticipantId, edit: ValidatedEdit, now: Instant, out: &mut Effects) {
+    pub(super) fn apply_offline_edits(
+        &mut self,
+        from: ParticipantId,
+        edit: ValidatedEdit,
+        now: Instant,
+        out: &mut Effects,
+    ) {
         let Some(author) = self.participants.get_mut(from) else { return };
         let taken_edits = author.applied_edits();
         // Several clients may resend the same edits, so other clients' pending bytes do not count here.
@@ -152,7 +158,13 @@ impl Room {
 
     /// Closes a client whose edit cannot be applied, and returns true. The document may be too large,
     /// counting the weight `begun` that others have yet to send, or corrupt through no fault of the client.
-    fn close_if_inadmissible(&mut self, from: ParticipantId, edit: &ValidatedEdit, begun: usize, now: Instant) -> bool {
+    fn close_if_inadmissible(
+        &mut self,
+        from: ParticipantId,
+        edit: &ValidatedEdit,
+        begun: usize,
+        now: Instant,
+    ) -> bool {
         let (weight, inserts) = Update::measure(&edit.update).unwrap_or_default();
         let growth = weight.growth() + edit.weight_behind + begun;
         let reason = if self.document.is_broken() {

@@ -21,7 +21,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_document::guard::EnginePanic;
-use rustidocs_document::{ApplyOutcome, BadUpdate, ClockRange, Document, DocumentKind, READ_ONLY_CLIENT, validate};
+use rustidocs_document::{
+    ApplyOutcome, BadUpdate, ClockRange, Document, DocumentKind, READ_ONLY_CLIENT, validate,
+};
 use rustidocs_runtime::client::document::LogEntry;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{ROOM_CLIENTS_MAX, STATELESS_BYTES_MAX};
@@ -207,7 +209,13 @@ impl Room {
     }
 
     /// Answers a client query.
-    pub fn handle_query(&mut self, from: ParticipantId, question: RoomQuery, now: Instant, out: &mut Effects) {
+    pub fn handle_query(
+        &mut self,
+        from: ParticipantId,
+        question: RoomQuery,
+        now: Instant,
+        out: &mut Effects,
+    ) {
         if self.participants.is_closed(from) {
             return;
         }
@@ -331,8 +339,9 @@ impl Room {
         let ms = self.ms(now);
         self.presence.remove_outdated(ms);
         let lost = self.in_flight.take_lost(now);
-        self.participants
-            .send_all(&lost.iter().map(|update| encode_message(&Message::Update(update))).collect::<Vec<_>>());
+        self.participants.send_all(
+            &lost.iter().map(|update| encode_message(&Message::Update(update))).collect::<Vec<_>>(),
+        );
         for id in self.participants.take_due_gap_retries(now) {
             self.participants.send(id, &[self.step_1()]);
         }
@@ -442,7 +451,13 @@ impl Room {
     }
 
     /// Applies an update from the channel, and decides what is relayed. `update` is a slice of `payload`.
-    fn on_channel_update(&mut self, payload: &Bytes, update: &[u8], now: Instant, out: &mut Effects) -> Relay {
+    fn on_channel_update(
+        &mut self,
+        payload: &Bytes,
+        update: &[u8],
+        now: Instant,
+        out: &mut Effects,
+    ) -> Relay {
         let unchanged = if update == NOTHING { Relay::Nothing } else { Relay::Unchanged };
         if let Some(took) = self.in_flight.mark_seen(update, now) {
             self.metrics.seen.observe(took);

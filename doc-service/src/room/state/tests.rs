@@ -162,10 +162,12 @@ async fn malicious_edit_is_rejected_before_reaching_others() {
     messages(&ana).await.unwrap();
     // The edit's left neighbor is in another type.
     let map = [1, 2, 7, 0, 40, 1, 1, b'm', 1, b'k', 1, 119, 1, b'v', 0x84, 7, 0, 1, b'x', 0];
-    let first = ValidatedEdit { update: Bytes::copy_from_slice(&map), saves: StateVector::new(), weight_behind: 0 };
+    let first =
+        ValidatedEdit { update: Bytes::copy_from_slice(&map), saves: StateVector::new(), weight_behind: 0 };
     let mut out = Effects::default();
     room.request(author, RoomRequest::Edit(first), now, &mut out);
-    let bad = ValidatedEdit { update: Bytes::from_static(&[255; 9]), saves: StateVector::new(), weight_behind: 0 };
+    let bad =
+        ValidatedEdit { update: Bytes::from_static(&[255; 9]), saves: StateVector::new(), weight_behind: 0 };
     room.request(author, RoomRequest::Edit(bad), now, &mut out);
     assert!(matches!(messages(&mallory).await, Err(CloseReason::Refused(_))));
     assert!(out.publish.len() <= 1 && !out.broken, "{out:?}");
@@ -257,7 +259,8 @@ async fn lost_local_edit_is_relayed_on_log_read_or_timeout() {
     room.tick(now + Duration::from_secs(30), &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), [on_channel(&second.update)]);
     // If they arrive late, no one receives them twice.
-    let late = [on_channel(&first.update), on_channel(&second.update), on_channel(&type_text(&doc, "!").update)];
+    let late =
+        [on_channel(&first.update), on_channel(&second.update), on_channel(&type_text(&doc, "!").update)];
     room.on_channel_messages(&late, now, &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), late[2..]);
 }
@@ -343,10 +346,12 @@ async fn edit_counts_as_unlogged_only_if_a_later_save_misses_it() {
 async fn unloaded_room_sends_stored_bytes_and_has_no_timer() {
     let ValidatedEdit { update, saves, .. } = type_text(&Doc::with_client_id(1), "stored");
     let (ana, now) = (Outbox::new(), Instant::now());
-    let mut room = Room::from_stored(DocumentKind::Text, &update, saves.clone(), size(0), Arc::default(), now);
+    let mut room =
+        Room::from_stored(DocumentKind::Text, &update, saves.clone(), size(0), Arc::default(), now);
     let reader = room.join(ana.clone(), false).unwrap();
     room.handle_query(reader, RoomQuery::Missing(StateVector::new()), now, &mut Effects::default());
-    let expected = [encode_message(&Message::SyncStep1(&saves.encode())), encode_message(&Message::SyncStep2(&update))];
+    let expected =
+        [encode_message(&Message::SyncStep1(&saves.encode())), encode_message(&Message::SyncStep2(&update))];
     assert_eq!(messages(&ana).await.unwrap(), expected);
     assert_eq!((room.encode(), room.tick_within()), (Ok(update), None));
 }
@@ -386,7 +391,11 @@ async fn impossible_edit_is_not_relayed_and_its_author_is_closed() {
     assert_eq!(peer.apply(sound), Ok(ApplyOutcome::New));
     assert_eq!((peer.clock(4), room.document().clock(3), room.document().clock(4)), (1, 0, 1));
     room.unlogged().begin_save();
-    room.read(&log(&[type_text(&Doc::with_client_id(1), "abc").update, misfit(4)]), now, &mut Effects::default());
+    room.read(
+        &log(&[type_text(&Doc::with_client_id(1), "abc").update, misfit(4)]),
+        now,
+        &mut Effects::default(),
+    );
     assert!(room.unlogged().has_missing(), "the replacement goes into the state");
 }
 
@@ -423,7 +432,12 @@ async fn first_large_edit_is_fully_accepted_when_two_do_not_fit() {
     let docs = [Doc::with_client_id(1), Doc::with_client_id(2)];
     let mut taken = |from, doc, weight_behind| {
         let mut out = Effects::default();
-        room.request(from, RoomRequest::Edit(ValidatedEdit { weight_behind, ..type_text(doc, "part ") }), now, &mut out);
+        room.request(
+            from,
+            RoomRequest::Edit(ValidatedEdit { weight_behind, ..type_text(doc, "part ") }),
+            now,
+            &mut out,
+        );
         out.publish.len()
     };
     assert_eq!([taken(ana, &docs[0], 60_000), taken(ben, &docs[1], 60_000)], [1, 0]);

@@ -229,8 +229,10 @@ mod tests {
         assert_eq!(outbox.take(), None);
         assert!(outbox.push(&["a".into(), "b".into()]) && outbox.push(&["c".into()]));
         outbox.ping();
-        let frames =
-            ["a", "b", "c"].map(|message| OutboxFrame::Message(message.into())).into_iter().chain([OutboxFrame::Ping]);
+        let frames = ["a", "b", "c"]
+            .map(|message| OutboxFrame::Message(message.into()))
+            .into_iter()
+            .chain([OutboxFrame::Ping]);
         assert_eq!(outbox.take(), Some(WriterAction::Frames(frames.collect())));
         assert_eq!(outbox.take(), None);
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 pub use error::CatalogError;
 use rustidocs_document::DocumentKind;
-pub use rustidocs_document::catalog::{MetaLookup, Meta, SCHEMA, Search, Sharing};
+pub use rustidocs_document::catalog::{Meta, MetaLookup, SCHEMA, Search, Sharing};
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;

@@ -53,7 +53,13 @@ impl HistoryProgress {
 impl HistoryStore {
     /// Returns the commands for the transaction that writes a state at `to`, and whether an upload is then
     /// due.
-    pub fn archive_commands(&self, id: &DocumentId, trimmed: &TrimmedLog, to: LogId, state: &Bytes) -> (Vec<Command>, bool) {
+    pub fn archive_commands(
+        &self,
+        id: &DocumentId,
+        trimmed: &TrimmedLog,
+        to: LogId,
+        state: &Bytes,
+    ) -> (Vec<Command>, bool) {
         let edits = part::encode(&trimmed.entries);
         let HistoryProgress { mut batch_bytes, mut replay_bytes, .. } = trimmed.progress.unwrap_or_default();
         replay_bytes += edits.len();

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use rustidocs_document::catalog::Meta;
-use rustidocs_markdown::{PICTURES_MAX, DocumentImage};
+use rustidocs_markdown::{DocumentImage, PICTURES_MAX};
 
 use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;

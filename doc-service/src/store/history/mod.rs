@@ -12,10 +12,10 @@
 //! - [`trash`]: deleted documents. [`erasure`]: erases their remains.
 //! - `images`: a text document's images, which share its history's directory and lifetime.
 
-pub mod erasure;
 pub mod archive;
-mod part;
+pub mod erasure;
 mod images;
+mod part;
 #[cfg(feature = "s3")]
 mod s3;
 pub mod store;

@@ -122,7 +122,9 @@ impl Store {
     /// The store is unavailable, or the object is corrupt.
     pub async fn get(&self, name: &str) -> Result<Option<Bytes>, CatalogError> {
         let read = async { self.objects.get(&name.into()).await?.bytes().await };
-        let Some(packed) = self.request(async { ignore_not_found(read.await) }).await? else { return Ok(None) };
+        let Some(packed) = self.request(async { ignore_not_found(read.await) }).await? else {
+            return Ok(None);
+        };
         let unpacked = run_blocking(move || {
             let (mut bytes, mut decoder) =
                 (Vec::new(), GzDecoder::new(&packed[..]).take(HISTORY_READ_BYTES_MAX as u64));
@@ -156,7 +158,10 @@ impl Store {
         self.request(async { ignore_not_found(self.objects.delete(&name.into()).await) }).await.map(drop)
     }
 
-    async fn request<T>(&self, work: impl Future<Output = object_store::Result<T>>) -> Result<T, CatalogError> {
+    async fn request<T>(
+        &self,
+        work: impl Future<Output = object_store::Result<T>>,
+    ) -> Result<T, CatalogError> {
         let done = match timeout(DEADLINE, work).await {
             Ok(done) => done.map_err(|error| error.to_string()),
             Err(_) => Err("the request timed out".to_owned()),

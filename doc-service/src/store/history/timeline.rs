@@ -58,8 +58,11 @@ impl HistoryStore {
         end: LogId,
     ) -> Result<Timeline<'_>, CatalogError> {
         let stored = self.store.list(&folder).await?;
-        let parts =
-            stored.iter().filter_map(|name| HistoryPart::from_name(name)).chain(recent.keys().copied()).collect();
+        let parts = stored
+            .iter()
+            .filter_map(|name| HistoryPart::from_name(name))
+            .chain(recent.keys().copied())
+            .collect();
         Ok(Timeline { history: self, folder, recent, parts, end })
     }
 }
@@ -142,9 +145,9 @@ impl Timeline<'_> {
 
     /// Returns the sorted edit ranges (start exclusive, end inclusive). They may overlap.
     pub(super) fn edits(&self) -> impl DoubleEndedIterator<Item = (LogId, LogId)> {
-        self.parts
-            .iter()
-            .filter_map(|part| if let HistoryPart::Edits { from, to } = part { Some((*from, *to)) } else { None })
+        self.parts.iter().filter_map(|part| {
+            if let HistoryPart::Edits { from, to } = part { Some((*from, *to)) } else { None }
+        })
     }
 
     /// Returns the positions of states with no preceding edits: the start of the history, and the ends of

@@ -1,7 +1,7 @@
 //! Deleted documents. Each consists of its history and a small `trash/TIME-DIGEST` object that references it.
 
 use rustidocs_catalog::Catalog;
-use rustidocs_document::catalog::{MetaLookup, Meta};
+use rustidocs_document::catalog::{Meta, MetaLookup};
 use rustidocs_document::history::schema::TrashedDocument;
 use rustidocs_document::users::Author;
 use rustidocs_runtime::client::document::CatchUp;
@@ -23,7 +23,8 @@ const KEPT_MS: u64 = TRASH_DAYS * 24 * 3_600_000;
 ///
 /// The id is corrupt.
 pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, CatalogError> {
-    let TrashedDocument { id, kind, title, workspace, folder, sharing, created, keep_deleted, .. } = trashed.clone();
+    let TrashedDocument { id, kind, title, workspace, folder, sharing, created, keep_deleted, .. } =
+        trashed.clone();
     let unknown = Meta::default_for(&id.parse().map_err(corruption_error)?, now_ms);
     Ok(Meta { kind, title, workspace, folder, sharing, created, keep_deleted, ..unknown })
 }
@@ -56,7 +57,9 @@ impl HistoryStore {
             keep_deleted,
             version,
         };
-        self.store.put(&object_name(&trashed), serde_json::to_vec(&trashed).map_err(corruption_error)?.into()).await
+        self.store
+            .put(&object_name(&trashed), serde_json::to_vec(&trashed).map_err(corruption_error)?.into())
+            .await
     }
 
     /// Lists the trashed documents that match `is_wanted`, most recently deleted first, optionally filtered
@@ -90,7 +93,8 @@ impl HistoryStore {
     /// The store is unavailable, or a part is corrupt or missing.
     pub async fn last_content(&self, trashed: &TrashedDocument) -> Result<CatchUp, CatalogError> {
         let end = trashed.version.parse().map_err(corruption_error)?;
-        let timeline = self.timeline_of(history_dir(&trashed.id, trashed.created), HistoryParts::new(), end).await?;
+        let timeline =
+            self.timeline_of(history_dir(&trashed.id, trashed.created), HistoryParts::new(), end).await?;
         timeline.last_content().await
     }
 
@@ -118,7 +122,9 @@ impl HistoryStore {
             let Some(trashed) = self.read_trash_entry(name).await? else { continue };
             // After a deletion that failed halfway, the same document may have been deleted again.
             let all = self
-                .list_trash(Some(&restored_meta(&trashed, now_ms)?.id), |other| other.created == trashed.created)
+                .list_trash(Some(&restored_meta(&trashed, now_ms)?.id), |other| {
+                    other.created == trashed.created
+                })
                 .await?;
             if all.iter().any(|other| other.deleted > trashed.deleted) {
                 self.store.delete(&object_name(&trashed)).await?;
@@ -132,9 +138,9 @@ impl HistoryStore {
     /// Returns `None` for a missing or corrupt object, so the others can still be listed.
     async fn read_trash_entry(&self, name: &str) -> Result<Option<TrashedDocument>, CatalogError> {
         let read = self.store.get(&format!("{FOLDER}/{name}")).await;
-        match read
-            .and_then(|bytes| bytes.map(|json| serde_json::from_slice(&json).map_err(corruption_error)).transpose())
-        {
+        match read.and_then(|bytes| {
+            bytes.map(|json| serde_json::from_slice(&json).map_err(corruption_error)).transpose()
+        }) {
             Err(CatalogError::Damaged(why)) => {
                 tracing::error!(name, why, "failed to read a trash entry");
                 Ok(None)
@@ -182,7 +188,9 @@ mod tests {
         let listed = history.list_trash(None, |_| true).await.unwrap();
         assert_eq!(listed.iter().map(|it| &it.id).collect::<Vec<_>>(), ["gone"]);
         history.sweep(6 + KEPT_MS).await.unwrap();
-        for (folder, count) in [(FOLDER.to_owned(), 0), (history_dir("gone", 1), 0), (history_dir("alive", 1), 1)] {
+        for (folder, count) in
+            [(FOLDER.to_owned(), 0), (history_dir("gone", 1), 0), (history_dir("alive", 1), 1)]
+        {
             assert_eq!(history.store.list(&folder).await.unwrap().len(), count, "{folder}");
         }
     }

@@ -69,11 +69,16 @@ impl HistoryStore {
     }
 
     /// Reads a document's metadata and pending parts.
-    pub(super) async fn pending_parts(&self, id: &DocumentId) -> Result<(MetaLookup, HistoryParts), CatalogError> {
+    pub(super) async fn pending_parts(
+        &self,
+        id: &DocumentId,
+    ) -> Result<(MetaLookup, HistoryParts), CatalogError> {
         let reads = [id.meta_key(), id.history_key()].map(|key| Command::new("HGETALL").key(key));
         let mut replies = self.client.transaction(id.meta_key(), reads.into()).await?.into_iter();
         let [meta, parts] = [(); 2].map(|()| replies.next().unwrap_or(Value::Null));
-        let part = |(name, bytes): (Value, Value)| Some((HistoryPart::from_name(name.as_str()?)?, bytes.into_bytes()?));
+        let part = |(name, bytes): (Value, Value)| {
+            Some((HistoryPart::from_name(name.as_str()?)?, bytes.into_bytes()?))
+        };
         Ok((MetaLookup::read(id, meta), parts.into_pairs().into_iter().flatten().filter_map(part).collect()))
     }
 
@@ -82,7 +87,9 @@ impl HistoryStore {
         let mut runs: Vec<(LogId, LogId, Vec<LogEntry>)> = Vec::new();
         for (part, bytes) in parts {
             match (*part, runs.last_mut()) {
-                (HistoryPart::State(_), _) => self.store.put(&format!("{folder}/{part}"), bytes.clone()).await?,
+                (HistoryPart::State(_), _) => {
+                    self.store.put(&format!("{folder}/{part}"), bytes.clone()).await?
+                }
                 (HistoryPart::Edits { from, to }, Some((_, end, entries))) if *end == from => {
                     *end = to;
                     entries.extend(part::decode(bytes)?);
@@ -91,7 +98,9 @@ impl HistoryStore {
             }
         }
         for (from, to, entries) in runs {
-            self.store.put(&format!("{folder}/{}", HistoryPart::Edits { from, to }), part::encode(&entries)).await?;
+            self.store
+                .put(&format!("{folder}/{}", HistoryPart::Edits { from, to }), part::encode(&entries))
+                .await?;
         }
         Ok(())
     }

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::Meta;
-use rustidocs_document::history::schema::{VersionReason, Version};
-use rustidocs_document::users::Author;
+use rustidocs_document::history::schema::{Version, VersionReason};
 use rustidocs_document::update::parser::BlockKind;
-use rustidocs_document::update::{UpdateBlock, UpdateLimits, Update};
+use rustidocs_document::update::{Update, UpdateBlock, UpdateLimits};
+use rustidocs_document::users::Author;
 use rustidocs_runtime::client::document::{LogEntry, LogId};
 use rustidocs_runtime::task;
 use rustidocs_sheet::conflict::removes_many_cells;
@@ -117,7 +117,9 @@ impl Timeline<'_> {
             }
             let oldest = parts.peek().map_or(LogId::START, |(_, to)| *to);
             let starts = starts.iter().filter(|id| **id >= oldest);
-            steps.extend(starts.map(|id| (*id, EntrySummary { id: *id, author: None, impact: Impact::Start })));
+            steps.extend(
+                starts.map(|id| (*id, EntrySummary { id: *id, author: None, impact: Impact::Start })),
+            );
             let mut versions = select(steps.values(), now_ms);
             versions.retain(|version| version.id.parse().is_ok_and(is_wanted));
             // The oldest version may be missing authors unless everything was read.
@@ -132,7 +134,10 @@ impl Timeline<'_> {
 
 impl EntrySummary {
     /// Returns `None` for an entry that changes nothing.
-    fn from_entry(kind: DocumentKind, LogEntry { id, update: bytes, author }: &LogEntry) -> Option<EntrySummary> {
+    fn from_entry(
+        kind: DocumentKind,
+        LogEntry { id, update: bytes, author }: &LogEntry,
+    ) -> Option<EntrySummary> {
         let update = Update::parse(bytes, UpdateLimits::DOCUMENT).ok()?;
         let deleted: u64 = update.deletes.iter().map(|delete| u64::from(delete.len)).sum();
         let impact = if update.blocks.is_empty() && deleted == 0 {
@@ -144,7 +149,10 @@ impl EntrySummary {
         } {
             Impact::Large { only_deletes: update.blocks.is_empty(), goes_on: bytes.len() >= PIECE_BYTES / 2 }
         } else {
-            update.as_single_bool(bytes).filter(|_| kind == DocumentKind::Sheet).map_or(Impact::Small, Impact::Flag)
+            update
+                .as_single_bool(bytes)
+                .filter(|_| kind == DocumentKind::Sheet)
+                .map_or(Impact::Small, Impact::Flag)
         };
         Some(EntrySummary { id: *id, author: Author::decode(author), impact })
     }
@@ -269,10 +277,17 @@ mod tests {
     use super::*;
 
     /// Returns the versions for entries with the given times and authors.
-    fn versions(kind: DocumentKind, entries: Vec<(u64, &str, Vec<u8>)>, now_ms: u64) -> Vec<(u64, VersionReason, String)> {
+    fn versions(
+        kind: DocumentKind,
+        entries: Vec<(u64, &str, Vec<u8>)>,
+        now_ms: u64,
+    ) -> Vec<(u64, VersionReason, String)> {
         let step = |(at, (ms, name, update)): (usize, (u64, &str, Vec<u8>))| {
             let author = Bytes::from(format!(r#"{{"name":"{name}"}}"#));
-            EntrySummary::from_entry(kind, &LogEntry { id: LogId { ms, sequence: at as u64 }, update: update.into(), author })
+            EntrySummary::from_entry(
+                kind,
+                &LogEntry { id: LogId { ms, sequence: at as u64 }, update: update.into(), author },
+            )
         };
         let steps: Vec<EntrySummary> = entries.into_iter().enumerate().filter_map(step).collect();
         let names =
@@ -291,8 +306,10 @@ mod tests {
             (3 + PAUSE_MS, "Guest", splice(101, "")),
             (4 + PAUSE_MS, "Guest", splice(101, "")),
         ];
-        let mut wanted =
-            vec![(2, VersionReason::Time, "Ana Ben".into()), (2 + PAUSE_MS, VersionReason::BeforeDeletion, "Ana".into())];
+        let mut wanted = vec![
+            (2, VersionReason::Time, "Ana Ben".into()),
+            (2 + PAUSE_MS, VersionReason::BeforeDeletion, "Ana".into()),
+        ];
         assert_eq!(versions(DocumentKind::Text, entries.clone(), 5 + PAUSE_MS), wanted);
         wanted.push((4 + PAUSE_MS, VersionReason::Time, "Guest".into()));
         assert_eq!(versions(DocumentKind::Text, entries, 4 + 2 * PAUSE_MS), wanted);

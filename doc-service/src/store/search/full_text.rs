@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use rustidocs_document::catalog::Listed;
+use rustidocs_document::catalog::ListedDocument;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
@@ -40,10 +40,12 @@ impl WorkspaceIndex {
         known: &[Arc<CachedDocument>],
         query: String,
     ) -> Result<HashSet<u64>, CatalogError> {
-        let index = self.index.take().map_or_else(|| WordIndex::new().map(Arc::new), Ok).map_err(search_error)?;
+        let index =
+            self.index.take().map_or_else(|| WordIndex::new().map(Arc::new), Ok).map_err(search_error)?;
         self.index = Some(index.clone());
-        let is_stale =
-            |it: &&Arc<CachedDocument>| !it.meta.damaged && self.indexed.get(&it.number) != Some(&it.meta.modified);
+        let is_stale = |it: &&Arc<CachedDocument>| {
+            !it.meta.damaged && self.indexed.get(&it.number) != Some(&it.meta.modified)
+        };
         let stale: Vec<_> = known.iter().filter(is_stale).collect();
         let numbers: HashSet<u64> = known.iter().map(|it| it.number).collect();
         let gone = self.indexed.extract_if(|number, _| !numbers.contains(number));
@@ -84,7 +86,7 @@ pub(super) fn search_error(why: impl fmt::Display) -> CatalogError {
 /// Adds an excerpt containing a query word to a search result.
 pub(super) async fn add_excerpt(
     client: &Client,
-    listed: &mut Listed,
+    listed: &mut ListedDocument,
     query: &str,
 ) -> Result<(), CatalogError> {
     let (text, query) = (text(client, &listed.meta.id).await?, query.to_owned());

@@ -8,30 +8,30 @@
 //! - `metadata_cache`: workspace metadata. `words`: the search index and excerpts.
 //! - [`marks`]: a user's starred and recent documents.
 
+mod full_text;
 pub mod marks;
 mod metadata_cache;
-mod full_text;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use full_text::WorkspaceIndex;
 use futures_util::future::try_join_all;
 use marks::DocumentMark;
 use metadata_cache::MetadataCache;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::search::normalize;
-use rustidocs_document::catalog::{Listed, DocumentListView};
+use rustidocs_document::catalog::{DocumentListView, ListedDocument};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::limits::{DOCUMENTS_LISTED_MAX, SEARCH_BYTES_MAX, SEARCH_EXCERPTS_MAX, WORKSPACES_KEPT_MAX};
 use shared::names::DocumentId;
 use tokio::sync::Mutex;
-use full_text::WorkspaceIndex;
 
 use crate::auth::Claims;
-use crate::auth::claims::TokenScope;
 use crate::auth::authorizer::role_in;
+use crate::auth::claims::TokenScope;
 use crate::store::catalog::{CatalogError, Meta, Search};
 use crate::store::comments;
 
@@ -79,7 +79,11 @@ impl DocumentFinder {
     /// # Errors
     ///
     /// The query is too long, the index is not ready in time, or the cluster fails.
-    pub async fn list(&self, claims: &Claims, wanted: &SearchCriteria) -> Result<Vec<Listed>, CatalogError> {
+    pub async fn list(
+        &self,
+        claims: &Claims,
+        wanted: &SearchCriteria,
+    ) -> Result<Vec<ListedDocument>, CatalogError> {
         let (catalog, query) = (Catalog::new(self.client.clone()), normalize(wanted.search.trim()));
         if wanted.search.len() > SEARCH_BYTES_MAX {
             return Err(CatalogError::Refused(format!(
@@ -93,11 +97,15 @@ impl DocumentFinder {
                 let last = wanted.offset.saturating_add(wanted.limit).saturating_sub(1);
                 (catalog.ids(&wanted.workspace, wanted.offset, last).await?, wanted.offset)
             }
-            DocumentListView::All | DocumentListView::Shared => (self.candidates(claims, wanted, &query).await?, 0),
+            DocumentListView::All | DocumentListView::Shared => {
+                (self.candidates(claims, wanted, &query).await?, 0)
+            }
             DocumentListView::Starred | DocumentListView::Recent | DocumentListView::Comments => {
                 let mut ids = match (wanted.view, claims.author().id) {
                     (DocumentListView::Starred, _) => stars.clone(),
-                    (DocumentListView::Comments, Some(person)) => comments::waiting_for(&self.client, &person).await?,
+                    (DocumentListView::Comments, Some(person)) => {
+                        comments::waiting_for(&self.client, &person).await?
+                    }
                     (DocumentListView::Comments, None) => Vec::new(),
                     _ => DocumentMark::Opened.list(&self.client, claims).await?,
                 };
@@ -118,9 +126,12 @@ impl DocumentFinder {
             for meta in catalog.find_existing(some).await? {
                 match role_in(claims, &meta).filter(|_| wanted.matches(claims, &meta)) {
                     Some(_) if skipped < wanted.offset => skipped += 1,
-                    Some(role) => {
-                        listed.push(Listed { role, starred: stars.contains(&meta.id), excerpt: None, meta })
-                    }
+                    Some(role) => listed.push(ListedDocument {
+                        role,
+                        starred: stars.contains(&meta.id),
+                        excerpt: None,
+                        meta,
+                    }),
                     None => {}
                 }
             }
@@ -159,12 +170,14 @@ impl DocumentFinder {
             };
             let late =
                 |_| CatalogError::Search("documents are still being indexed: try again shortly".into());
-            in_content = timeout(INDEX_DEADLINE, found).await.map_err(late)?.map_err(full_text::search_error)??;
+            in_content =
+                timeout(INDEX_DEADLINE, found).await.map_err(late)?.map_err(full_text::search_error)??;
         }
         let search = Search::new(query);
         let found =
             known.iter().filter(|it| in_content.contains(&it.number) || search.matches_normalized(&it.title));
-        let found = found.filter(|it| role_in(claims, &it.meta).is_some() && wanted.matches(claims, &it.meta));
+        let found =
+            found.filter(|it| role_in(claims, &it.meta).is_some() && wanted.matches(claims, &it.meta));
         Ok(found.map(|it| it.meta.id.clone()).collect())
     }
 

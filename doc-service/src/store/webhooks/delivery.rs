@@ -11,7 +11,7 @@ use ring::hmac;
 use rustidocs_runtime::client::{Client, Encryption};
 use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
 
-use super::queue::{Message, DeliveryQueue, REQUEST_DEADLINE};
+use super::queue::{DeliveryQueue, Message, REQUEST_DEADLINE};
 use super::{SECRET_PREFIX, Webhook};
 use crate::runtime::fetch::{Failure, fetch};
 

@@ -228,7 +228,9 @@ impl Webhooks {
     async fn queue(&self, event: EventType, meta: &Meta) {
         let known = self.known.lock().clone();
         for webhook in known.iter().filter(|webhook| webhook.events.contains(&event)) {
-            let queued = DeliveryQueue::new(&self.client, &webhook.id).add(event, Subject::from_meta(meta), now_ms()).await;
+            let queued = DeliveryQueue::new(&self.client, &webhook.id)
+                .add(event, Subject::from_meta(meta), now_ms())
+                .await;
             if let Err(error) = queued {
                 tracing::error!(
                     %error,

@@ -140,7 +140,8 @@ impl<'a> DeliveryQueue<'a> {
             };
             if self.claim(&name).await? {
                 message.attempts += 1;
-                let again_ms = now_ms + REQUEST_DEADLINE.as_millis() as u64 + message.retry_delay_ms().unwrap_or(0);
+                let again_ms =
+                    now_ms + REQUEST_DEADLINE.as_millis() as u64 + message.retry_delay_ms().unwrap_or(0);
                 commands.push(self.put(&[], again_ms, &Member::Message(message.clone())));
                 self.write(commands).await?;
                 taken.push(message);

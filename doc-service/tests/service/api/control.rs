@@ -3,12 +3,16 @@
 use rustidocs_runtime::testing::BlockingConnection;
 use serde_json::{Value, json};
 
-use crate::support::resp::wait_snapshot;
 use crate::support::fixture::{ServiceFixture, service_on};
-use crate::support::ws::{Ws, new_doc, append_text};
+use crate::support::resp::wait_snapshot;
+use crate::support::ws::{Ws, append_text, new_doc};
 
 /// Publishes a request on one node and returns the reply that arrives on another.
-fn send_request(publisher: &mut BlockingConnection, listener: &mut BlockingConnection, request: &Value) -> Value {
+fn send_request(
+    publisher: &mut BlockingConnection,
+    listener: &mut BlockingConnection,
+    request: &Value,
+) -> Value {
     publisher.call(&["PUBLISH", "docs:control", &request.to_string()]);
     loop {
         let heard = listener.read().into_elements().unwrap();

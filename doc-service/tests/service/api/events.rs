@@ -9,11 +9,11 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::support::browser::Browser;
+use crate::support::fixture::{ServiceFixture, service_on};
 use crate::support::http::{request, send};
 use crate::support::lines::ProcessLines;
 use crate::support::resp::wait_snapshot;
-use crate::support::fixture::{ServiceFixture, service_on};
-use crate::support::tokens::{write_keys, token};
+use crate::support::tokens::{token, write_keys};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 

@@ -5,10 +5,10 @@ use std::path::Path;
 use rustidocs_runtime::testing::{Cluster, npm, ports, wait};
 use serde_json::{Value, json};
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::{request, send};
 use crate::support::lines::ProcessLines;
-use crate::support::fixture::ServiceFixture;
-use crate::support::tokens::{write_keys, token};
+use crate::support::tokens::{token, write_keys};
 use crate::support::yjs::Yjs;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples");
@@ -40,7 +40,8 @@ fn tiptap_example_signs_users_in_and_api_snippet_follows_edits() {
     npm::install(&Path::new(EXAMPLES).join("tiptap"));
     let (cluster, port) = (Cluster::ours(3, 0), ports::free_port());
     let [flag, secret, ..] = write_keys(cluster.dir().path());
-    let stage = ServiceFixture::on(cluster, &[&flag, &secret, "--allow-origin", &format!("http://127.0.0.1:{port}")]);
+    let stage =
+        ServiceFixture::on(cluster, &[&flag, &secret, "--allow-origin", &format!("http://127.0.0.1:{port}")]);
     let reader = token(json!({ "document": "handbook", "role": "read" }));
     let mut people = Yjs::run(&["examples.mjs", &stage.address()]);
     people.call("signIn", json!({ "port": port, "secret": secret }));

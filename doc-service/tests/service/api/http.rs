@@ -4,8 +4,8 @@ use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::json;
 use shared::limits::DOCUMENT_TITLE_BYTES_MAX;
 
-use crate::support::http::{TestResponse, request};
 use crate::support::fixture::ServiceFixture;
+use crate::support::http::{TestResponse, request};
 use crate::support::ws::Ws;
 
 #[tokio::test]

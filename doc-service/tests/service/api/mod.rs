@@ -17,8 +17,8 @@ use rustidocs_runtime::testing::{Cluster, Service, TestDir, wait};
 use serde_json::{Value, json};
 
 use crate::support::browser::Browser;
-use crate::support::http::{TestResponse, request, send};
 use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::http::{TestResponse, request, send};
 use crate::support::team::new_object_store;
 use crate::support::ws::Ws;
 

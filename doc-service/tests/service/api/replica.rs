@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use super::events::{Events, create};
 use super::{etag, put, read, values, write};
 use crate::support::browser::Browser;
+use crate::support::fixture::{ServiceFixture, service_on};
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
-use crate::support::fixture::{ServiceFixture, service_on};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 

@@ -5,10 +5,10 @@ use serde_json::json;
 use shared::protocol::Message;
 use yrs::{Text, Transact, WriteTxn};
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::{request, send};
 use crate::support::resp::wait_snapshot;
-use crate::support::fixture::ServiceFixture;
-use crate::support::tokens::{write_keys, token};
+use crate::support::tokens::{token, write_keys};
 use crate::support::ws::{Ws, new_doc};
 use crate::support::yjs::Yjs;
 

@@ -5,9 +5,9 @@ use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::{Value, json};
 
 use crate::support::blocking::Socket;
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
-use crate::support::fixture::ServiceFixture;
 use crate::support::yjs::Yjs;
 
 #[test]

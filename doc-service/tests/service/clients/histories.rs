@@ -28,7 +28,8 @@ fn check_histories(version: &str, first_seed: u64) {
         let context = format!("{version}, seed {seed}");
         let history = yjs.call("make", json!({ "seed": seed, "steps": STEPS }));
         let mut waiting: Vec<Vec<u8>> = history["updates"].as_array().unwrap().iter().map(bytes).collect();
-        let (mut service, mut listener) = (Document::new(DocumentKind::Text, 0), Document::new(DocumentKind::Text, 0));
+        let (mut service, mut listener) =
+            (Document::new(DocumentKind::Text, 0), Document::new(DocumentKind::Text, 0));
         // Updates arrive out of order. One with missing dependencies is resent later.
         let mut turn = seed as usize;
         while !waiting.is_empty() {

@@ -15,10 +15,10 @@ use shared::protocol::lib0::write_byte_string;
 use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
+use crate::support::fixture::{ServiceFixture, service_on};
 use crate::support::http::send;
 use crate::support::resp::connect_to_owner;
-use crate::support::fixture::{ServiceFixture, service_on};
-use crate::support::tokens::{seconds_from_now, write_keys, token};
+use crate::support::tokens::{seconds_from_now, token, write_keys};
 use crate::support::yjs::Yjs;
 
 fn setup() -> ServiceFixture {
@@ -250,7 +250,8 @@ async fn stateless_messages_reach_only_other_providers_of_the_document() {
 #[test]
 fn stateless_messages_are_rate_and_size_limited() {
     let stage = setup();
-    let (mut ana, mut ben) = (open(&stage, &token_with_role("write"), ""), open(&stage, &token_with_role("write"), ""));
+    let (mut ana, mut ben) =
+        (open(&stage, &token_with_role("write"), ""), open(&stage, &token_with_role("write"), ""));
     [&mut ana, &mut ben].into_iter().for_each(Yjs::wait_synced);
     let count = STATELESS_BURST_MAX + STATELESS_PER_SECOND_MAX / 2;
     let mut payloads: Vec<String> = (0..count).map(|number| number.to_string()).collect();

@@ -14,10 +14,10 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use yrs::updates::decoder::Decode;
 use yrs::{Transact, Update};
 
-use crate::support::http::request;
-use crate::support::resp::{log_length, connect_to_owner, spublish, wait_snapshot};
 use crate::support::fixture::ServiceFixture;
-use crate::support::ws::{Ws, new_doc, append_text};
+use crate::support::http::request;
+use crate::support::resp::{connect_to_owner, log_length, spublish, wait_snapshot};
+use crate::support::ws::{Ws, append_text, new_doc};
 
 #[tokio::test]
 async fn bad_frame_closes_only_its_connection_with_a_reason() {

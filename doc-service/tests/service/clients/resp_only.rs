@@ -6,10 +6,10 @@ use serde_json::json;
 use shared::names::DocumentId;
 use shared::protocol::Message;
 
-use crate::support::http::request;
-use crate::support::resp::{log_length, connect_to_owner, snapshot, spublish, stored_text, wait_snapshot};
 use crate::support::fixture::{ServiceFixture, service_on};
-use crate::support::ws::{Ws, new_doc, append_text};
+use crate::support::http::request;
+use crate::support::resp::{connect_to_owner, log_length, snapshot, spublish, stored_text, wait_snapshot};
+use crate::support::ws::{Ws, append_text, new_doc};
 
 #[tokio::test]
 async fn unlogged_message_is_relayed_and_snapshotted_on_redis() {
@@ -60,20 +60,12 @@ async fn resp_client_awareness_is_relayed() {
 
 #[tokio::test]
 async fn set_command_is_merged_as_edit_on_redis() {
-    set_command_is_merged_as_edit(ServiceFixture::on(
-        Cluster::redis(3, 0),
-        &["--idle-after", "100ms"],
-    ))
-    .await;
+    set_command_is_merged_as_edit(ServiceFixture::on(Cluster::redis(3, 0), &["--idle-after", "100ms"])).await;
 }
 
 #[tokio::test]
 async fn set_command_is_merged_as_edit_on_our_nodes() {
-    set_command_is_merged_as_edit(ServiceFixture::on(
-        Cluster::ours(3, 0),
-        &["--idle-after", "100ms"],
-    ))
-    .await;
+    set_command_is_merged_as_edit(ServiceFixture::on(Cluster::ours(3, 0), &["--idle-after", "100ms"])).await;
 }
 
 async fn set_command_is_merged_as_edit(stage: ServiceFixture) {

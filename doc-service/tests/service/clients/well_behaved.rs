@@ -10,9 +10,9 @@ use shared::limits::{
 use shared::protocol::Message;
 use shared::protocol::awareness::{self, AwarenessEntry};
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
 use crate::support::resp::{snapshot, wait_snapshot};
-use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 

@@ -5,9 +5,9 @@ use serde_json::json;
 use shared::protocol::awareness::{self, AwarenessEntry};
 use shared::protocol::{Message, lib0::NUMBER_MAX};
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
-use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
@@ -139,7 +139,9 @@ fn spreadsheet_map_syncs_and_snapshot_holds_its_values() {
     cell(&mut ana, "r0:c0", json!(2));
     cell(&mut ana, "r0:c1", json!(40));
     cell(&mut ana, "r1:c0", json!("sum"));
-    wait::until("Ben has the cells", || ben.call("sheets", json!({}))["s0"]["cells"]["r1:c0"] == json!("sum"));
+    wait::until("Ben has the cells", || {
+        ben.call("sheets", json!({}))["s0"]["cells"]["r1:c0"] == json!("sum")
+    });
     cell(&mut ben, "r1:c1", json!({ "f": "=⟦r0:c0⟧+⟦r0:c1⟧" }));
     wait::until("Ana has the formula", || {
         ana.call("sheets", json!({}))["s0"]["cells"]["r1:c1"]["f"].is_string()

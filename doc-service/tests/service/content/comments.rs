@@ -45,7 +45,10 @@ fn suggestion_is_applied_once_and_only_by_a_writer() {
         }
     });
     guest.request(&post(&id), tea);
-    ana.request(&format!("POST /documents/{id}/edits"), json!([{ "do": "insert", "after": "Mo", "text": "o" }]));
+    ana.request(
+        &format!("POST /documents/{id}/edits"),
+        json!([{ "do": "insert", "after": "Mo", "text": "o" }]),
+    );
     let refused = ana.try_request(&post(&id), json!({ "do": "accept", "thread": "day" }));
     assert_eq!((refused.status, refused.json()["code"].take()), (409, json!("words_changed")));
     assert_eq!(ana.read(&id), "Bring tea and cake on Moonday.");

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::support::http::{TestResponse, send_text};
 use crate::support::fixture::ServiceFixture;
+use crate::support::http::{TestResponse, send_text};
 use crate::support::team::stage;
 use crate::support::tokens::token;
 

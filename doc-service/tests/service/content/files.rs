@@ -12,8 +12,8 @@ use rustidocs_runtime::testing::{Service, TestDir, binary, npm, office, wait};
 use serde_json::{Value, json};
 use shared::limits::SHEET_CELLS_MAX;
 
-use crate::support::http::request;
 use crate::support::fixture::ServiceFixture;
+use crate::support::http::request;
 
 /// Timeout in seconds for a program that writes or converts files.
 const SECONDS_MAX: &str = "100";
@@ -190,8 +190,10 @@ fn import_honors_text_options_and_rejects_unsupported_files() {
 
 #[test]
 fn import_timeout_kills_only_the_reader_process() {
-    let program = Program { path: binary::workspace_binary(binary::SERVER), memory_bytes: 1 << 30, seconds: 2 };
-    let read = |rows| process::read_with(&program, "1\n".repeat(rows).as_bytes(), &ImportOptions::default(), 5);
+    let program =
+        Program { path: binary::workspace_binary(binary::SERVER), memory_bytes: 1 << 30, seconds: 2 };
+    let read =
+        |rows| process::read_with(&program, "1\n".repeat(rows).as_bytes(), &ImportOptions::default(), 5);
     assert!(read(10).is_ok());
     assert_eq!(read(SHEET_CELLS_MAX), Err(FileError::Limit));
 }

@@ -12,9 +12,9 @@ use shared::protocol::Message;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
 use crate::support::browser::{Browser, range};
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
-use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
@@ -137,8 +137,10 @@ async fn sort_filter_and_copy_wait_for_recalculation() {
     let slow = |plus: u8| format!("=SUMPRODUCT(SEQUENCE(50000)*0)+{plus}");
     let table = range("A1", "A3");
     ben.type_into("C9", &slow(9)).await;
-    ana.perform(json!({ "do": "table", "what": "sort", "range": table, "by": [{ "col": 0, "down": false }] }))
-        .await;
+    ana.perform(
+        json!({ "do": "table", "what": "sort", "range": table, "by": [{ "col": 0, "down": false }] }),
+    )
+    .await;
     ben.wait_text("A3", "9").await;
     ben.type_into("C9", &slow(8)).await;
     ana.perform(json!({ "do": "table", "what": "filter", "range": table })).await;

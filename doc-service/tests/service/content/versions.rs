@@ -76,7 +76,8 @@ fn changes_are_attributed_and_can_be_reverted_per_link() {
     let (_stage, root) = stage(&[]);
     let ana = root.add_member("Ana", "write");
     let id = ana.create_text("Plan", "We meet on Monday at noon.");
-    let (named, guest) = (ana.name_version(&id, "Sent"), ana.create_link(&id, json!({ "role": "write", "name": "Eve" })));
+    let (named, guest) =
+        (ana.name_version(&id, "Sent"), ana.create_link(&id, json!({ "role": "write", "name": "Eve" })));
     guest.request(
         &format!("POST /documents/{id}/edits"),
         json!([{ "do": "replace", "find": "Monday", "with": "Sunday" }]),
@@ -92,10 +93,15 @@ fn changes_are_attributed_and_can_be_reverted_per_link() {
     let blame = ana.get(&format!("{named}/changes"));
     assert_eq!(format_runs(&blame, &blame["runs"]), "[+We meet on Monday at noon.:Ana]");
 
-    ana.request(&format!("POST /documents/{id}/revert"), json!({ "author": { "link": guest.id }, "since": 0 }));
+    ana.request(
+        &format!("POST /documents/{id}/revert"),
+        json!({ "author": { "link": guest.id }, "since": 0 }),
+    );
     assert_eq!(ana.read(&id), "We meet on Monday at noon. Bring tea.");
-    let again = ana
-        .request(&format!("POST /documents/{id}/revert"), json!({ "author": { "link": guest.id }, "since": 0 }));
+    let again = ana.request(
+        &format!("POST /documents/{id}/revert"),
+        json!({ "author": { "link": guest.id }, "since": 0 }),
+    );
     assert_eq!((ana.read(&id), again), (json!("We meet on Monday at noon. Bring tea."), json!({})));
 }
 
@@ -115,7 +121,10 @@ fn spreadsheet_is_versioned_before_sort_and_diffed_by_cell() {
     let (_stage, root) = stage(&[]);
     let ben = root.add_member("Ben", "write");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
-    root.request("PUT /documents/shop/values/A1", json!({ "values": [["tea", 3, "=SUM(B:B)"], ["cake", 4]] }));
+    root.request(
+        "PUT /documents/shop/values/A1",
+        json!({ "values": [["tea", 3, "=SUM(B:B)"], ["cake", 4]] }),
+    );
     let named = root.name_version("shop", "Prices");
     ben.request("PUT /documents/shop/values/B2", json!({ "values": [[5]] }));
     let changes = root.get(&format!(
@@ -139,7 +148,8 @@ fn undelete_restores_owner_and_versions_but_not_links() {
     let (_stage, root) = stage(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let id = ana.create_text("Diary", "one");
-    let (named, guest) = (ana.name_version(&id, "First"), ana.create_link(&id, json!({ "role": "admin", "name": "Eve" })));
+    let (named, guest) =
+        (ana.name_version(&id, "First"), ana.create_link(&id, json!({ "role": "admin", "name": "Eve" })));
     ana.append(&id, " two");
     guest.request(&format!("DELETE /documents/{id}"), NULL);
     assert_eq!(ana.get("/trash")["documents"][0]["by"]["name"], "Eve");
@@ -171,7 +181,8 @@ fn permanent_deletion_purges_content_from_all_files() {
     let folder = TestDir::new("erase");
     let service = Service::start_standalone(folder.path(), ports::free_port(), &[]);
     let user = TestUser::admin(&service);
-    let (id, other) = (user.create_text("Letter", "my-secret-words"), user.create_text("Other", "words-that-stay"));
+    let (id, other) =
+        (user.create_text("Letter", "my-secret-words"), user.create_text("Other", "words-that-stay"));
     user.name_version(&id, "Draft");
     user.request(&format!("DELETE /documents/{id}"), NULL);
     assert!(files_containing(folder.path(), "my-secret-words").len() > 1, "the node and the store have it");

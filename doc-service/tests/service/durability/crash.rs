@@ -41,7 +41,12 @@ fn saved_edits_survive_killing_all_processes_while_typing() {
         let saved = Arc::new(AtomicUsize::new(0));
         let typists: Vec<TypistThread> = (0..TYPISTS)
             .map(|typist| {
-                TypistThread::start(service.address(), format!("{round}.{typist}"), rng.next_u64(), saved.clone())
+                TypistThread::start(
+                    service.address(),
+                    format!("{round}.{typist}"),
+                    rng.next_u64(),
+                    saved.clone(),
+                )
             })
             .collect();
         let goal = SAVED_MIN + rng.below(SAVED_MIN as u64) as usize;

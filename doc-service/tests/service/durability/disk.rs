@@ -5,9 +5,9 @@ use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::names::DocumentId;
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
 use crate::support::resp::{connect_to_owner, stored_text};
-use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 
 /// The node's file size limit in bytes.

@@ -3,8 +3,8 @@
 mod crash;
 mod disk;
 mod lease;
-mod slot_migration;
 mod outage;
 mod race;
 mod saving;
+mod slot_migration;
 mod two_services;

@@ -5,10 +5,10 @@ use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::names::DocumentId;
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
 use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
-use crate::support::fixture::ServiceFixture;
-use crate::support::ws::{Ws, new_doc, append_text};
+use crate::support::ws::{Ws, append_text, new_doc};
 use crate::support::yjs::Yjs;
 
 /// `/healthz` timeout, as a supervisor would set it. Longer than the service's own 2 s, because the machine

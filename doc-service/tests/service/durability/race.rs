@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use doc_service::room::save::external_write;
-use doc_service::room::save::job::{SaveRequest, Capture, SaveJob, SaveOutcome, StateNeed};
+use doc_service::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateNeed};
 use doc_service::store::catalog::Catalog;
 use doc_service::store::memory::MemoryBudget;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
@@ -14,7 +14,7 @@ use shared::names::DocumentId;
 use tokio::sync::mpsc;
 
 use crate::support::resp::{connect_to_owner, snapshot, stored_text};
-use crate::support::ws::{new_doc, append_text};
+use crate::support::ws::{append_text, new_doc};
 
 /// Saves a document with its state. `meanwhile` runs when the save first requests the content.
 async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<Output = ()>) {
@@ -90,7 +90,9 @@ async fn value_adopted_during_save_is_preserved_and_counted_once() {
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let sets = async |text: &str| {
         client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();
-        external_write::ingest(&Catalog::new(client.clone()), &MemoryBudget::new(1 << 30), &notes()).await.unwrap();
+        external_write::ingest(&Catalog::new(client.clone()), &MemoryBudget::new(1 << 30), &notes())
+            .await
+            .unwrap();
     };
     let mut counter = document("count 1");
     save(&client, &mut counter, async {}).await;

@@ -7,10 +7,10 @@ use shared::limits::PENDING_UPDATES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::{Message, StateVector};
 
-use crate::support::http::request;
-use crate::support::resp::{log_length, connect_to_owner, snapshot, spublish, stored_text, wait_snapshot};
 use crate::support::fixture::{ServiceFixture, service_on};
-use crate::support::ws::{Ws, new_doc, append_text};
+use crate::support::http::request;
+use crate::support::resp::{connect_to_owner, log_length, snapshot, spublish, stored_text, wait_snapshot};
+use crate::support::ws::{Ws, append_text, new_doc};
 
 /// The `room::save::ticker` tests check the timing on a simulated clock.
 #[tokio::test]
@@ -243,7 +243,8 @@ async fn update_lost_on_channel_is_read_before_log_is_trimmed() {
     let update = append_text(&new_doc(), "unheard");
     let id: DocumentId = "notes".parse().unwrap();
     let log = id.log_key();
-    let added = connect_to_owner(&stage.cluster, "notes").call(&[b"XADD", log.as_bytes(), b"*", b"u", &update]);
+    let added =
+        connect_to_owner(&stage.cluster, "notes").call(&[b"XADD", log.as_bytes(), b"*", b"u", &update]);
     assert!(added.as_str().is_some(), "{added}");
     ana.type_in("more").await;
     let mut wire = connect_to_owner(&stage.cluster, "notes");

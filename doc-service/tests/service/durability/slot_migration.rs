@@ -5,15 +5,15 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
-use rustidocs_runtime::testing::{Cluster, BlockingConnection, binary, wait};
+use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
+use rustidocs_runtime::testing::{BlockingConnection, Cluster, binary, wait};
 use rustidocs_runtime::time;
 use shared::names::DocumentId;
 use shared::resp::Value;
 use shared::slot::Slot;
 
-use crate::support::resp::{stored_text, wait_snapshot};
 use crate::support::fixture::ServiceFixture;
+use crate::support::resp::{stored_text, wait_snapshot};
 use crate::support::ws::Ws;
 
 /// Number of slots per migration, starting at the source node's lowest.
@@ -104,10 +104,15 @@ async fn slot_migration_is_transparent_on_our_nodes() {
 
 #[tokio::test]
 async fn streamed_slot_migration_is_transparent() {
-    slot_migration_is_transparent(ServiceFixture::ours(), ServerBinary::Ours, MigrationMethod::AsStream).await;
+    slot_migration_is_transparent(ServiceFixture::ours(), ServerBinary::Ours, MigrationMethod::AsStream)
+        .await;
 }
 
-async fn slot_migration_is_transparent(mut stage: ServiceFixture, program: ServerBinary, way: MigrationMethod) {
+async fn slot_migration_is_transparent(
+    mut stage: ServiceFixture,
+    program: ServerBinary,
+    way: MigrationMethod,
+) {
     let new = stage.cluster.add_primary(program);
     // Otherwise Redis turns a primary that gives away its last slot into a replica of the new owner.
     let stays = ["CONFIG", "SET", "cluster-allow-replica-migration", "no"];

@@ -2,8 +2,8 @@
 
 use rustidocs_runtime::testing::Cluster;
 
-use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
 use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
 use crate::support::ws::Ws;
 
 #[tokio::test]

@@ -42,7 +42,8 @@ fn backup_under_load_restores_identically_to_empty_service() {
     let (ana, file) =
         (root.add_member("Ana", "write"), old.cluster.dir().path().join("all.zip").display().to_string());
     let [plan, busy, gone] = ["Plan", "Busy", "Gone"].map(|title| ana.create_text(title, "one"));
-    let (named, guest) = (ana.name_version(&plan, "First"), ana.create_link(&plan, json!({ "role": "read" })));
+    let (named, guest) =
+        (ana.name_version(&plan, "First"), ana.create_link(&plan, json!({ "role": "read" })));
     ana.append(&plan, " two");
     let comments = format!("/documents/{plan}/comments");
     ana.request(&format!("POST {comments}"), json!({ "do": "add", "find": "two", "text": "Why?" }));
@@ -134,7 +135,11 @@ fn lost_member_removal_is_reapplied_at_startup() {
 
 /// Flips a bit in this string in every range file that contains it.
 fn flip_bit(path: &Path, letters: &[u8]) {
-    std::fs::read_dir(path).into_iter().flatten().flatten().for_each(|entry| flip_bit(&entry.path(), letters));
+    std::fs::read_dir(path)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .for_each(|entry| flip_bit(&entry.path(), letters));
     let mut bytes = std::fs::read(path).unwrap_or_default();
     if let Some(at) = bytes
         .windows(letters.len())

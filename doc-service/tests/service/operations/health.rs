@@ -1,13 +1,15 @@
 //! Tests that the service reports and recovers from settings and failures that prevent saving.
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Cluster, TestNode, Process, Service, TestDir, BlockingConnection, binary, wait};
+use rustidocs_runtime::testing::{
+    BlockingConnection, Cluster, Process, Service, TestDir, TestNode, binary, wait,
+};
 use rustidocs_runtime::time::{Duration, Instant};
 use serde_json::json;
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::request;
 use crate::support::resp::{connect_to_owner, stored_text};
-use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 
 const LOG: [&str; 2] = ["--appendonly", "yes"];
@@ -54,8 +56,11 @@ fn startup_fails_if_server_may_lose_acknowledged_writes() {
         let node = TestNode::start_in(program, folder.path(), &LOG);
         config_set(&mut node.wire(), name, value);
         let arguments = ["--listen", "127.0.0.1:0", "--cluster", &node.url()];
-        let mut service =
-            Process::spawn(&binary::workspace_binary(binary::SERVER), &arguments, &node.dir().join("service"));
+        let mut service = Process::spawn(
+            &binary::workspace_binary(binary::SERVER),
+            &arguments,
+            &node.dir().join("service"),
+        );
         assert_eq!(service.wait().code(), Some(1));
         assert!(
             service.log().contains(&format!("{} has {name} {value}", node.address())),
@@ -154,7 +159,11 @@ fn health_reports_saved_guarantee_for_each_fsync_policy() {
     let server = wire.call(&["INFO", "server"]).as_str().unwrap().to_owned();
     let waits =
         !server.contains("valkey_version") && wire.call(&["WAITAOF", "0", "0", "0"]).as_error().is_none();
-    assert_eq!(saved_guarantee(&service).contains("shortly afterward (appendfsync everysec)"), !waits, "{server}");
+    assert_eq!(
+        saved_guarantee(&service).contains("shortly afterward (appendfsync everysec)"),
+        !waits,
+        "{server}"
+    );
     config_set(&mut wire, "appendfsync", "always");
     assert!(saved_guarantee(&service).starts_with("on the primary's disk;"));
     config_set(&mut wire, "appendfsync", "no");

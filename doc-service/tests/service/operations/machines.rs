@@ -224,7 +224,10 @@ fn three_machines_survive_any_single_failure() {
         for machine in 0..cases(1, 3) {
             team.power_off(machine);
             team.wait_for_progress("a death", Some(machine));
-            team.wait_for_doctor((machine + 1) % 3, &format!("{} is not responding", NAMES[usize::from(machine)]));
+            team.wait_for_doctor(
+                (machine + 1) % 3,
+                &format!("{} is not responding", NAMES[usize::from(machine)]),
+            );
             team.restart(machine);
             team.wait_until_safe(machine);
             team.wait_for_progress("a return", None);
@@ -267,7 +270,9 @@ fn add_and_remove_machines(team: &mut Deployment) {
     team.wait_until_safe(3);
     team.wait_for_progress("a replacement", None);
     team.servers.machines.reconnect(2);
-    assert!(team.servers.try_run(2, &Deployment::start_command()).unwrap().contains("removed from the cluster"));
+    assert!(
+        team.servers.try_run(2, &Deployment::start_command()).unwrap().contains("removed from the cluster")
+    );
     team.wait_for_progress("the return of a removed machine", Some(2));
     team.wait_until_safe(0);
 

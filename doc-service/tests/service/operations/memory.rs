@@ -4,8 +4,8 @@ use rustidocs_runtime::testing::Cluster;
 use shared::protocol::Message;
 use shared::protocol::lib0::{write_byte_string, write_number};
 
-use crate::support::http::request;
 use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::http::request;
 use crate::support::ws::Ws;
 
 /// Characters per update. With `--memory 64M`, two such updates fit in a document.

@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 use rustidocs_runtime::fs::read_to_string;
-use rustidocs_runtime::testing::{Process, Service, TestDir, BlockingConnection, binary, ports, wait};
+use rustidocs_runtime::testing::{BlockingConnection, Process, Service, TestDir, binary, ports, wait};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, prlimit};
 
 use crate::support::http::request;

@@ -86,7 +86,9 @@ async fn handle_event(text: &mut TextDocument, document_client: &DocumentClient,
             }
         }
         SubscriptionEvent::Lost => {}
-        SubscriptionEvent::Resumed => read(text, &document_client.load().await.expect("tried until it succeeds")),
+        SubscriptionEvent::Resumed => {
+            read(text, &document_client.load().await.expect("tried until it succeeds"))
+        }
     }
 }
 

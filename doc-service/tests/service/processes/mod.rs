@@ -230,7 +230,8 @@ fn replica_of(cluster: &Cluster, primary: usize) -> usize {
 /// Waits until every shard has a primary and a replica in sync.
 fn wait_in_sync(cluster: &Cluster) {
     wait::until("every shard is in sync", || {
-        let in_sync = |node: &usize| replication_field(cluster, *node, "in_sync_copies").as_deref() == Some("2");
+        let in_sync =
+            |node: &usize| replication_field(cluster, *node, "in_sync_copies").as_deref() == Some("2");
         (0..NODES).filter(in_sync).count() == 3
     });
     cluster.wait_ok();
@@ -251,7 +252,8 @@ fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle
     let began = Instant::now();
     cluster.node_mut(replica).start();
     wait_in_sync(cluster);
-    let whole = replication_field(cluster, replica, "ranges_received").and_then(|text| text.parse::<usize>().ok());
+    let whole =
+        replication_field(cluster, replica, "ranges_received").and_then(|text| text.parse::<usize>().ok());
     let (whole, rewritten) = (whole.expect("a count"), rewritten(cluster) - rewritten_before);
     println!(
         "a replica was away for {time:?}, {missed} words in all: in sync {:?} after its start began, {whole} of {RANGES} ranges \

@@ -100,7 +100,12 @@ impl ServiceTypist {
     }
 
     /// Inserts a word at a word boundary. Returns false if the service is down.
-    fn type_word(&mut self, open: &mut OpenDocument, word: String, unsaved: &mut VecDeque<UnsavedWord>) -> bool {
+    fn type_word(
+        &mut self,
+        open: &mut OpenDocument,
+        word: String,
+        unsaved: &mut VecDeque<UnsavedWord>,
+    ) -> bool {
         let text = open.text.visible().to_string();
         let at = word_boundary(&text, self.rng.below(text.len() as u64 + 1) as usize);
         let update = open.text.splice(at, 0, &word, now_ms()).expect("a sound document").expect("an edit");

@@ -1,6 +1,6 @@
 //! Tests the service with the ACL user from `docs/USERS.md`.
 
-use rustidocs_runtime::testing::{Cluster, TestNode, Service, BlockingConnection};
+use rustidocs_runtime::testing::{BlockingConnection, Cluster, Service, TestNode};
 use serde_json::json;
 
 use crate::support::http::request;

@@ -10,9 +10,9 @@ use shared::limits::{
     FILES_HELD_MAX, HTTP_HEAD_BYTES_MAX, LONG_MESSAGE_BYTES_MIN, LONG_MESSAGES_MAX, STRANGER_LOG_LINES_MAX,
 };
 
-use crate::support::http::{TestResponse, send};
 use crate::support::fixture::ServiceFixture;
-use crate::support::tokens::{write_keys, token};
+use crate::support::http::{TestResponse, send};
+use crate::support::tokens::{token, write_keys};
 use crate::support::ws::Ws;
 
 fn stage() -> ServiceFixture {
@@ -74,7 +74,8 @@ fn is_open(socket: &TcpStream) -> bool {
 /// Runs a shell command, then starts a service.
 fn start_after(command: &str, cluster: &Cluster) -> (Process, String) {
     let (folder, address) = (cluster.dir().path(), format!("127.0.0.1:{}", ports::free_port()));
-    let (script, program) = (format!("{command}; exec \"$0\" \"$@\""), binary::workspace_binary(binary::SERVER));
+    let (script, program) =
+        (format!("{command}; exec \"$0\" \"$@\""), binary::workspace_binary(binary::SERVER));
     let own = ["-c", &script, program.to_str().unwrap(), "--listen", &address, "--cluster", &cluster.url()];
     let arguments = [&own.map(str::to_owned)[..], &write_keys(folder)].concat();
     let mut service = Process::spawn("/bin/sh".as_ref(), &arguments, &folder.join("service.log"));

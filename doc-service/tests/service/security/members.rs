@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use rustidocs_runtime::testing::ports;
 use serde_json::{Value, json};
 
-use crate::support::http::{TestResponse, send};
 use crate::support::fixture::service_on;
+use crate::support::http::{TestResponse, send};
 use crate::support::team::{TestUser, stage};
 use crate::support::tokens::{seconds_from_now, write_keys};
 use crate::support::yjs::Yjs;
@@ -52,8 +52,8 @@ async fn removal_disconnects_member_and_their_links_within_two_seconds() {
 #[tokio::test(flavor = "multi_thread")]
 async fn owner_controls_access_and_links_cannot_exceed_creator_role() {
     let (_stage, root) = stage(&[]);
-    let [ana, ben, rita] =
-        [("Ana", "write"), ("Ben", "write"), ("Rita", "read")].map(|(name, role)| root.add_member(name, role));
+    let [ana, ben, rita] = [("Ana", "write"), ("Ben", "write"), ("Rita", "read")]
+        .map(|(name, role)| root.add_member(name, role));
     let id = ana.create_text("Plan", "text");
     let share = |workspace: Value, people: Value| {
         ana.request(

@@ -1,8 +1,8 @@
 //! Accounts, permissions, quotas and encryption.
 
 mod acl;
-mod tls;
-mod members;
 mod fairness;
+mod members;
 mod permissions;
 mod rejections;
+mod tls;

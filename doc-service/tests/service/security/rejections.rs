@@ -6,12 +6,14 @@ use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::{Value, json};
 use shared::protocol::Message;
 
+use crate::support::fixture::ServiceFixture;
 use crate::support::http::{TestResponse, send};
 use crate::support::resp::wait_snapshot;
-use crate::support::fixture::ServiceFixture;
 use crate::support::team::{TestUser, new_object_store};
-use crate::support::tokens::{SECRET, seconds_from_now, ed25519_signer, hmac_signer, forge_token, write_keys, pem, token};
-use crate::support::ws::{Ws, new_doc, append_text};
+use crate::support::tokens::{
+    SECRET, ed25519_signer, forge_token, hmac_signer, pem, seconds_from_now, token, write_keys,
+};
+use crate::support::ws::{Ws, append_text, new_doc};
 
 /// A request that must be rejected.
 struct RejectionCase {
@@ -84,8 +86,16 @@ fn bad_tokens(revoked: &str) -> Vec<(&'static str, String, &'static str)> {
             forge_token(json!({ "alg": "HS256" }), all(), hmac_signer(&pem())),
             "signature",
         ),
-        ("a secret as EdDSA", forge_token(json!({ "alg": "EdDSA" }), all(), hmac_signer(SECRET)), "signature"),
-        ("another private key", forge_token(json!({ "alg": "EdDSA" }), all(), ed25519_signer(8)), "signature"),
+        (
+            "a secret as EdDSA",
+            forge_token(json!({ "alg": "EdDSA" }), all(), hmac_signer(SECRET)),
+            "signature",
+        ),
+        (
+            "another private key",
+            forge_token(json!({ "alg": "EdDSA" }), all(), ed25519_signer(8)),
+            "signature",
+        ),
         (
             "an unknown crit",
             forge_token(json!({ "alg": "HS256", "crit": ["x"] }), all(), hmac_signer(SECRET)),

@@ -2,10 +2,10 @@
 
 pub(crate) mod blocking;
 pub(crate) mod browser;
+pub(crate) mod fixture;
 pub(crate) mod http;
 pub(crate) mod lines;
 pub(crate) mod resp;
-pub(crate) mod fixture;
 pub(crate) mod team;
 pub(crate) mod tokens;
 pub(crate) mod ws;

@@ -1,7 +1,7 @@
 //! A document as seen by a RESP client such as redis-cli.
 
 use rustidocs_runtime::client::document::StoredState;
-use rustidocs_runtime::testing::{Cluster, BlockingConnection, wait};
+use rustidocs_runtime::testing::{BlockingConnection, Cluster, wait};
 use shared::names::DocumentId;
 use shared::resp::Value;
 use yrs::updates::decoder::Decode;

@@ -5,9 +5,9 @@ use std::path::Path;
 use rustidocs_runtime::testing::{Cluster, Service};
 use serde_json::{Value, json};
 
-use super::http::{TestResponse, send};
 use super::fixture::ServiceFixture;
-use super::tokens::{write_keys, token};
+use super::http::{TestResponse, send};
+use super::tokens::{token, write_keys};
 use super::ws::Ws;
 
 /// A user who sends requests.

@@ -27,7 +27,8 @@ pub(crate) fn write_keys(folder: &Path) -> [String; 4] {
 
 /// The host's public key, in OpenSSL's format.
 pub(crate) fn pem() -> String {
-    let der = [b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00", key_pair(7).public_key().as_ref()].concat();
+    let der =
+        [b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00", key_pair(7).public_key().as_ref()].concat();
     format!("-----BEGIN PUBLIC KEY-----\n{}\n-----END PUBLIC KEY-----\n", STANDARD.encode(der))
 }
 

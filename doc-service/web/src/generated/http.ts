@@ -49,7 +49,7 @@ export type DeletedPart = "row" | "column" | "sheet"
 export type Delta = { retain: number }
   | { insert: string }
   | { delete: number }
-export type DocumentList = { documents: Array<Listed>, may_create: boolean, role: Role }
+export type DocumentList = { documents: Array<ListedDocument>, may_create: boolean, role: Role }
 export type Event = (News) & ({ author: Author | null, id: string })
 export type EventType = "document.created" | "document.changed" | "document.deleted"
 export type Excerpt = { is_cut: boolean, range: string, rows: Array<Array<ExcerptCell>> }
@@ -62,7 +62,7 @@ export type Kind = "text" | "sheet"
 export type Link = { by_link?: string | null, by_member?: string | null, created: number, expires?: number | null, id?: string, name?: string | null, role: Role }
 export type LinkChange = { role: Role }
 export type LinkList = { links: Array<Link> }
-export type Listed = (Meta) & ({ excerpt?: string | null, role: Role, starred?: boolean })
+export type ListedDocument = (Meta) & ({ excerpt?: string | null, role: Role, starred?: boolean })
 export type ListedChart = { address: string, kind: ChartKind, title: string }
 export type Losses = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "note_links" | "cells" | "files", number>>
 export type Machine = { is_up: boolean, name: string, replicas: Array<Replica>, slots: number }

@@ -9,7 +9,7 @@ import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
-import type { Access, DocumentList, Listed, Role } from '../generated/http'
+import type { Access, DocumentList, ListedDocument, Role } from '../generated/http'
 import { messages } from '../messages'
 import { copiedIds, deleteCopy, deleteInaccessible, LIST, loadCopy, saveCopy } from '../offline/copies'
 import { reachable } from '../reachability'
@@ -36,7 +36,7 @@ const INVITED_MAX = 50
 interface Listing {
   /** The query sent: see `List.query`. */
   query: string
-  documents: Listed[]
+  documents: ListedDocument[]
   isWhole: boolean
 }
 
@@ -161,7 +161,7 @@ class List {
     }
   }
 
-  private saveCopy(documents: Listed[]): void {
+  private saveCopy(documents: ListedDocument[]): void {
     const { rights } = this
     const copied = JSON.stringify(documents)
     if (rights === undefined || copied === this.copied) return
@@ -172,7 +172,7 @@ class List {
 
   /** Shows the cached list and which of its documents are available offline. */
   private async showCopy(): Promise<void> {
-    const copy = this.recent === null ? await loadCopy<Listed[]>(LIST) : undefined
+    const copy = this.recent === null ? await loadCopy<ListedDocument[]>(LIST) : undefined
     if (copy !== undefined) this.recent ??= { query: '', documents: copy.info, isWhole: true }
     this.available = await copiedIds()
     this.show()
@@ -213,7 +213,7 @@ class List {
   }
 
   /** Shows a button for each view, and for each folder of these documents. */
-  private showViews(documents: Listed[]): void {
+  private showViews(documents: ListedDocument[]): void {
     const ancestorFolders = (folder: string): string[] =>
       folder.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
     const folders = [...new Set(documents.flatMap(({ folder }) => (folder === undefined ? [] : ancestorFolders(folder))))].sort()

@@ -3,7 +3,7 @@
 import { documentPath, pagePath } from '../address'
 import { request } from '../api'
 import { changes, confirmDelete, copyMenuItem, downloads, rename } from '../document/actions'
-import type { Listed } from '../generated/http'
+import type { ListedDocument } from '../generated/http'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
 import { openDialog, promptText } from '../ui/dialog'
@@ -27,7 +27,7 @@ export class Row {
 
   /** `changed` is called after a local change to the document. */
   constructor(
-    public info: Listed,
+    public info: ListedDocument,
     private readonly canCreate: () => boolean,
     private readonly onChange: () => Promise<void>,
   ) {
@@ -49,7 +49,7 @@ export class Row {
   }
 
   /** Renders the document's current state. `isKept` means it is available offline. */
-  show(info: Listed, now: number, isKept: boolean): void {
+  show(info: ListedDocument, now: number, isKept: boolean): void {
     const menu = this.element.querySelector('.more')
     if (info.title !== this.info.title) menu?.setAttribute('aria-label', messages.moreAbout(info.title))
     this.info = info

@@ -133,7 +133,7 @@ export type ShownRule = { id: string, range: [number, number, number, number], t
 
 export type ShownValidation = { words: Array<[string, string]>, strict: boolean, source: string, };
 
-export type Sides = "all" | "outer" | "inner" | "top" | "right" | "bottom" | "left";
+export type BorderSides = "all" | "outer" | "inner" | "top" | "right" | "bottom" | "left";
 
 export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
 
@@ -151,7 +151,7 @@ export type StyleChange = { "color": string | null }
   | { "vertical": VerticalAlign | null }
   | { "wrap": boolean }
   | { "number": string | null }
-  | { "borders": [Sides, Border | null] }
+  | { "borders": [BorderSides, Border | null] }
   | { "size": number | null }
   | { "font": string | null }
   | { "indent": boolean }

@@ -7,10 +7,10 @@ use std::fmt::Write as _;
 
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::testing::{TestDir, office};
-use rustidocs_sheet::{InputContext, CellInput};
+use rustidocs_sheet::{CellInput, InputContext};
 
 use super::everyday::FormulaGenerator;
-use super::{DATA, read, values_match, values};
+use super::{DATA, read, values, values_match};
 use crate::value::CalcValue;
 
 const FORMULAS: usize = 600;
@@ -33,7 +33,9 @@ fn everyday_formulas_match_libreoffice() {
         // In an array, LibreOffice shows TRUE as 1.
         Some(CalcValue::Bool(ours)) if *theirs == CalcValue::Number(f64::from(u8::from(*ours))) => None,
         Some(ours) if values_match(ours, theirs) => None,
-        Some(CalcValue::Text(ours)) if matches!(theirs, CalcValue::Text(theirs) if equal_except_last_digit(ours, theirs)) => None,
+        Some(CalcValue::Text(ours)) if matches!(theirs, CalcValue::Text(theirs) if equal_except_last_digit(ours, theirs)) => {
+            None
+        }
         Some(ours) => Some(format!("{formula}: {ours:?}, LibreOffice has {theirs:?}")),
     };
     let pairs: Vec<(&String, CalcValue)> = formulas.iter().zip(theirs).collect();

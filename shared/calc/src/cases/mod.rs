@@ -140,7 +140,8 @@ fn text_function_matches_libreoffice() {
     });
     let (formulas, wanted): (Vec<String>, Vec<&str>) = rows.unzip();
     let values = values(&formulas);
-    let is_right = |value: &CalcValue, wanted| matches!(value, CalcValue::Text(text) if text.trim() == wanted);
+    let is_right =
+        |value: &CalcValue, wanted| matches!(value, CalcValue::Text(text) if text.trim() == wanted);
     let all = formulas.iter().zip(wanted).map(|(formula, wanted)| (formula, &values[formula], wanted));
     let other: Vec<_> = all.filter(|(_, value, wanted)| !is_right(value, *wanted)).collect();
     // Negative dates and times are errors, as in Excel. Real-world formulas catch them.

@@ -2,15 +2,19 @@
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
-use rustidocs_sheet::formula::functions::{ParameterKind, FunctionTrait, has_trait, parameter};
+use rustidocs_sheet::formula::functions::{FunctionTrait, ParameterKind, has_trait, parameter};
 
 use super::shape::{StaticType, ValueShape, kind, name_of};
 use super::template::is_reference_variable;
-use super::{Unsupported, Rewriter, RewriteResult, criteria};
+use super::{RewriteResult, Rewriter, Unsupported, criteria};
 
 impl Rewriter {
     /// Rewrites a function before its arguments are rewritten.
-    pub(super) fn rewrite_before_args(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Unsupported> {
+    pub(super) fn rewrite_before_args(
+        &mut self,
+        name: &str,
+        args: &[Node],
+    ) -> Result<Option<Node>, Unsupported> {
         Ok(match (name, args) {
             ("IFS", [condition, value]) => {
                 Some(self.fill("IF(_a,_b,NA())", &[condition.clone(), value.clone()]))
@@ -32,10 +36,7 @@ impl Rewriter {
             ("OFFSET", [from, rows, cols, Node::EmptyArgKind, width]) => {
                 let height = self.build_call("ROWS", std::slice::from_ref(from));
                 Some(
-                    self.build_call(
-                        name,
-                        &[from.clone(), rows.clone(), cols.clone(), height, width.clone()],
-                    ),
+                    self.build_call(name, &[from.clone(), rows.clone(), cols.clone(), height, width.clone()]),
                 )
             }
             // A negative size extends up or left.
@@ -282,11 +283,8 @@ impl Rewriter {
             ("NPV", [rate, values @ ..]) => {
                 let columns: Vec<Node> =
                     values.iter().map(|arg| self.fill("TOCOL(_a)", std::slice::from_ref(arg))).collect();
-                let column = if columns.len() == 1 {
-                    columns[0].clone()
-                } else {
-                    self.build_call("VSTACK", &columns)
-                };
+                let column =
+                    if columns.len() == 1 { columns[0].clone() } else { self.build_call("VSTACK", &columns) };
                 let numbers = self.fill("FILTER(_a,IFERROR(_a<\"\",TRUE))", &[column]);
                 Some(self.fill("SUM(_b/(1+_a)^SEQUENCE(ROWS(_b)))", &[rate.clone(), numbers]))
             }
@@ -302,13 +300,18 @@ impl Rewriter {
                 let mut args = args.to_vec();
                 for (place, arg) in args.iter_mut().enumerate() {
                     let whole = parameter(name, place) == ParameterKind::Range;
-                    if whole && self.shape(arg) == ValueShape::Many && !is_reference(arg) && may_be_logical(arg) {
+                    if whole
+                        && self.shape(arg) == ValueShape::Many
+                        && !is_reference(arg)
+                        && may_be_logical(arg)
+                    {
                         *arg = self.fill("IF(IFERROR(_a<\"\",TRUE),_a,\"\")", std::slice::from_ref(arg));
                     }
                 }
                 let node = self.build_call(name, &args);
                 let many = (0..args.len()).filter(|place| {
-                    parameter(name, *place) != ParameterKind::Range && self.shape(&args[*place]) != ValueShape::One
+                    parameter(name, *place) != ParameterKind::Range
+                        && self.shape(&args[*place]) != ValueShape::One
                 });
                 let many: Vec<usize> = many.collect();
                 Some(self.for_each_element(name, node, &many)?)
@@ -447,7 +450,9 @@ impl Rewriter {
             }
         };
         let mut map = self.fill(&format!("MAP({spread},LAMBDA({},0))", names.join(",")), arrays);
-        let Some(Node::LambdaDefKind { parameters, .. }) = lambda_of(&mut map) else { return Err(Unsupported) };
+        let Some(Node::LambdaDefKind { parameters, .. }) = lambda_of(&mut map) else {
+            return Err(Unsupported);
+        };
         let elements = parameters.iter().map(|parameter| self.variable(&format!("{parameter:?}")));
         let elements = elements.collect::<Option<_>>().ok_or(Unsupported)?;
         Ok((map, elements))

@@ -39,7 +39,8 @@ pub(super) fn may_leave_residue(node: &Node) -> bool {
     match node {
         Node::OpSumKind { left, right, .. } => {
             let short = |node: &Node| kind(node) == StaticType::Short;
-            let with_whole = whole(left) && !may_leave_residue(right) || whole(right) && !may_leave_residue(left);
+            let with_whole =
+                whole(left) && !may_leave_residue(right) || whole(right) && !may_leave_residue(left);
             !(with_whole || short(left) && short(right))
         }
         Node::FunctionKind { .. } => name_of(node) == "SUM",

@@ -29,7 +29,8 @@ impl Rewriter {
         if parts.iter().any(is_far) {
             return self.fill(&plain, parts);
         }
-        let may_be_text = |part: &Node| !matches!(part, Node::NumberKind(_)) && kind(part) != StaticType::Number;
+        let may_be_text =
+            |part: &Node| !matches!(part, Node::NumberKind(_)) && kind(part) != StaticType::Number;
         let texts = |left: &str, right: &str| {
             let by_place = format!("{}{operator}{}", collation_key(left), collation_key(right));
             format!("IF({},{by_place},{left}{operator}{right})", needs_collation(&format!("{left}&{right}")))

@@ -10,7 +10,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 
 use super::shape::{ValueShape, name_of};
-use super::{Unsupported, Rewriter, RewriteResult};
+use super::{RewriteResult, Rewriter, Unsupported};
 
 /// Maximum number of split criteria in one function.
 const SPLIT_MAX: usize = 4;

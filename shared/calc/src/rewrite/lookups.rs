@@ -7,7 +7,7 @@ use ironcalc_base::expressions::token::Error;
 
 use super::arrays::is_reference;
 use super::shape::untrimmed;
-use super::{Rewriter, RewriteResult};
+use super::{RewriteResult, Rewriter};
 
 /// Returns a template that yields 1 for each element that has the same type as `_a` and satisfies the
 /// comparison.

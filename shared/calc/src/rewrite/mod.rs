@@ -170,7 +170,9 @@ impl Rewriter {
             let takes_date = name == "VALUE" || parameter(&name, place) == ParameterKind::Date;
             let may_be_date = match taken {
                 Node::ReferenceKind { .. } => takes_date,
-                _ => (takes_date || is_arithmetic) && is_text(&taken) && self.shape(&taken) == ValueShape::One,
+                _ => {
+                    (takes_date || is_arithmetic) && is_text(&taken) && self.shape(&taken) == ValueShape::One
+                }
             };
             place += 1;
             match self

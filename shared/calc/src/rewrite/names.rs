@@ -69,7 +69,9 @@ impl Rewriter {
             Node::ParseErrorKind { .. } | Node::ErrorKind(Error::NIMPL) => false,
             Node::NamedVariableKind { name, .. } | Node::NamedFunctionKind { name, .. } => {
                 let name = name.to_lowercase();
-                template_variable_shape(&name).is_some() || bound.contains(&name) || self.names.contains_key(&name)
+                template_variable_shape(&name).is_some()
+                    || bound.contains(&name)
+                    || self.names.contains_key(&name)
             }
             _ => true,
         };

@@ -5,7 +5,7 @@ use ironcalc_base::expressions::parser::Node;
 
 use super::arrays::is_reference;
 use super::shape::{ValueShape, name_of};
-use super::{Unsupported, Rewriter, RewriteResult};
+use super::{RewriteResult, Rewriter, Unsupported};
 
 impl Rewriter {
     /// Rewrites a node's children that must be references.

@@ -4,7 +4,7 @@ use ironcalc_base::expressions::parser::Node;
 use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait};
 
 use super::shape::{StaticType, kind};
-use super::{Unsupported, Rewriter, RewriteResult};
+use super::{RewriteResult, Rewriter, Unsupported};
 
 /// A fix for functions that the engine gets wrong for some values.
 struct Rule {
@@ -198,7 +198,12 @@ impl Rewriter {
 
     /// Rewrites temperature conversions, for which the engine uses wrong constants. Returns `None` for other
     /// units.
-    fn rewrite_convert(&mut self, number: &Node, from: &Node, to: &Node) -> Result<Option<Node>, Unsupported> {
+    fn rewrite_convert(
+        &mut self,
+        number: &Node,
+        from: &Node,
+        to: &Node,
+    ) -> Result<Option<Node>, Unsupported> {
         let celsius = |unit: &str| match unit {
             "C" | "cel" => Some(("_a", "_b")),
             "F" | "fah" => Some(("(_a-32)*5/9", "_b*9/5+32")),

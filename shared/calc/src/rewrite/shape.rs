@@ -2,7 +2,7 @@
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::language::get_default_language;
-use rustidocs_sheet::formula::functions::{ParameterKind, FunctionTrait, has_trait, parameter};
+use rustidocs_sheet::formula::functions::{FunctionTrait, ParameterKind, has_trait, parameter};
 
 use super::template::template_variable_shape;
 
@@ -87,7 +87,11 @@ fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -
             ValueShape::One => of(other).or(ValueShape::One),
             shape => shape,
         },
-        ("LET", [Node::NamedVariableKind { name, .. }, .., body]) if template_variable_shape(name).is_some() => of(body),
+        ("LET", [Node::NamedVariableKind { name, .. }, .., body])
+            if template_variable_shape(name).is_some() =>
+        {
+            of(body)
+        }
         // Templates only reduce to one value.
         ("REDUCE", [.., Node::LambdaDefKind { parameters, .. }])
             if parameters.first().is_some_and(|first| is_template_parameter(&format!("{first:?}"))) =>
@@ -120,7 +124,11 @@ fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -
         _ if has_trait(name, FunctionTrait::Unsure) => ValueShape::Unsure,
         _ => {
             let single = |(place, _): &(usize, &Node)| parameter(name, *place) != ParameterKind::Range;
-            args.iter().enumerate().filter(single).map(|(_, arg)| of(arg)).fold(ValueShape::One, ValueShape::and)
+            args.iter()
+                .enumerate()
+                .filter(single)
+                .map(|(_, arg)| of(arg))
+                .fold(ValueShape::One, ValueShape::and)
         }
     }
 }

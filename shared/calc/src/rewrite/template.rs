@@ -24,7 +24,12 @@ const OWN: [&str; 5] = ["_v", "_w", "_x", "_y", "_z"];
 
 /// Returns the shape of a template variable.
 pub(super) fn template_variable_shape(name: &str) -> Option<ValueShape> {
-    let shapes = [(ONE, ValueShape::One), (MANY, ValueShape::Many), (UNSURE, ValueShape::Unsure), (CELLS, ValueShape::Many)];
+    let shapes = [
+        (ONE, ValueShape::One),
+        (MANY, ValueShape::Many),
+        (UNSURE, ValueShape::Unsure),
+        (CELLS, ValueShape::Many),
+    ];
     shapes.into_iter().find(|(start, _)| name.starts_with(start)).map(|(_, shape)| shape)
 }
 

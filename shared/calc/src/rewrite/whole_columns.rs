@@ -5,12 +5,14 @@
 //! empty rows show that those values do not matter: `SUMPRODUCT(--(A:A=""))` reads every row.
 
 use ironcalc_base::expressions::parser::Node;
-use rustidocs_sheet::formula::functions::{ParameterKind, FunctionTrait, has_trait, parameter, broadcasts_over};
+use rustidocs_sheet::formula::functions::{
+    FunctionTrait, ParameterKind, broadcasts_over, has_trait, parameter,
+};
 
 use super::Rewriter;
 use super::children::each_child;
 use super::criteria::size;
-use super::shape::{LAST_ROW, ValueShape, TALL_ROWS_MIN, name_of, tall_range};
+use super::shape::{LAST_ROW, TALL_ROWS_MIN, ValueShape, name_of, tall_range};
 use crate::input::SheetInput;
 
 /// Returns the minimum height at which trimming a sheet's ranges pays off.
@@ -89,7 +91,9 @@ impl Rewriter {
         let mut rows = self.fill(&format!("MIN(_a+2,{all})"), std::slice::from_ref(&used));
         let mut to_tail = |array: &mut Node| {
             let tail = format!("OFFSET(OFFSET(_a,0,0,2),MIN(_b,{all}-2),0)");
-            for_each_tall_range(array, &mut |whole| *whole = self.fill(&tail, &[whole.clone(), used.clone()]));
+            for_each_tall_range(array, &mut |whole| {
+                *whole = self.fill(&tail, &[whole.clone(), used.clone()])
+            });
         };
         computed.iter_mut().for_each(&mut to_tail);
         // A criterion may match empty cells.
@@ -138,7 +142,8 @@ fn for_each_tall_range(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
 
 /// Returns true if a node contains a tall or computed range, which `COUNTIF` may turn into an array.
 fn may_be_tall(node: &mut Node) -> bool {
-    let mut found = tall_range(node).is_some() || matches!(&*name_of(node), "OFFSET" | "INDIRECT" | "SEQUENCE");
+    let mut found =
+        tall_range(node).is_some() || matches!(&*name_of(node), "OFFSET" | "INDIRECT" | "SEQUENCE");
     each_child(node, &mut |child| found |= may_be_tall(child));
     found
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rustidocs_sheet::exchange::plain;
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
 use rustidocs_sheet::style::Align;
-use rustidocs_sheet::{CellKey, CellRange, Clipboard, SheetEdit, EditError, Sheet, SheetDocument, Style};
+use rustidocs_sheet::{CellKey, CellRange, Clipboard, EditError, Sheet, SheetDocument, SheetEdit, Style};
 
 use crate::value::{CalcValue, Values};
 

@@ -25,7 +25,12 @@ fn comparison_key(value: &CalcValue) -> Option<String> {
 
 impl Values {
     /// Returns the style and data bar that the rules apply to a cell.
-    pub(super) fn conditional_style(&self, sheet: &Sheet, key: CellKey, value: &CalcValue) -> (Style, Option<DataBar>) {
+    pub(super) fn conditional_style(
+        &self,
+        sheet: &Sheet,
+        key: CellKey,
+        value: &CalcValue,
+    ) -> (Style, Option<DataBar>) {
         let (mut style, mut bar) = (Style::default(), None);
         let Some((row, col)) = sheet.position(key).filter(|_| !sheet.rules().is_empty()) else {
             return (style, bar);
@@ -39,7 +44,8 @@ impl Values {
                     // A formula that is the same in all columns is computed only in the first one.
                     let id = rule_formulas::id(sheet.id(), &stored.id);
                     let first = || self.formula_value(&id, sheet.key_at(row, stored.range.first_col)?);
-                    self.formula_value(&id, key).or_else(|| first().filter(|_| stored.is_column_independent()))
+                    self.formula_value(&id, key)
+                        .or_else(|| first().filter(|_| stored.is_column_independent()))
                         == Some(&CalcValue::Bool(true))
                 }
                 (Test::Scale | Test::Bar, value) => matches!(value, CalcValue::Number(_)),
@@ -60,7 +66,9 @@ impl Values {
                 (Test::Scale, CalcValue::Number(number)) => {
                     style.fill = style.fill.or_else(|| self.scale_color(sheet, stored, *number))
                 }
-                (Test::Bar, CalcValue::Number(number)) => bar = bar.or_else(|| self.bar(sheet, stored, *number)),
+                (Test::Bar, CalcValue::Number(number)) => {
+                    bar = bar.or_else(|| self.bar(sheet, stored, *number))
+                }
                 _ => {}
             }
             style.inherit_from(&stored.rule.style);
@@ -125,8 +133,10 @@ impl Values {
     /// Finds duplicates for all of a sheet's rules in one pass, so many rules cost little more than one.
     fn find_repeated(&self, sheet: &Sheet) -> Vec<(CellRange, SharedRangeValues)> {
         let ranges = sheet.searched_ranges(None, || self.filled_cells(sheet));
-        let mut found: Vec<RangeValuesBuilder> = ranges.iter().map(|_| RangeValuesBuilder::default()).collect();
-        let value = |key: CellKey| Some(self.cell_value(sheet, key)).filter(|value| *value != CalcValue::Nothing);
+        let mut found: Vec<RangeValuesBuilder> =
+            ranges.iter().map(|_| RangeValuesBuilder::default()).collect();
+        let value =
+            |key: CellKey| Some(self.cell_value(sheet, key)).filter(|value| *value != CalcValue::Nothing);
         if ranges.iter().map(CellRange::cells).fold(0, usize::saturating_add) <= sheet.filled_cells() {
             for (range, found) in ranges.iter().zip(&mut found) {
                 let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));

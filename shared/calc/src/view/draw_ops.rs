@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use rustidocs_sheet::style::{Align, VerticalAlign, blend, rgb};
 
-use super::text_layout;
 use super::rendered::RenderedCell;
+use super::text_layout;
 
 /// Default font size and text padding, in pixels.
 const LETTERS: f64 = 14.0;
@@ -40,11 +40,14 @@ pub enum DrawOp {
 pub(super) fn text(cell: &RenderedCell, [x, y, width, height]: Rectangle, clip: Rectangle) -> Vec<DrawOp> {
     let (mut size, room) = (LETTERS * cell.scale.unwrap_or(1.0), width - 2.0 * PADDING - cell.indent);
     if cell.number.is_some() {
-        size *=
-            (room / text_layout::width(&cell.text, size * if cell.bold { 1.12 } else { 1.03 })).clamp(0.1, 1.0);
+        size *= (room / text_layout::width(&cell.text, size * if cell.bold { 1.12 } else { 1.03 }))
+            .clamp(0.1, 1.0);
     }
-    let lines =
-        if cell.wrap { text_layout::wrap_text(&cell.text, size * 0.92, room) } else { vec![cell.text.clone()] };
+    let lines = if cell.wrap {
+        text_layout::wrap_text(&cell.text, size * 0.92, room)
+    } else {
+        vec![cell.text.clone()]
+    };
     let (step, free) = (1.25 * size, height - 1.25 * size * lines.len() as f64);
     let above = match cell.vertical {
         VerticalAlign::Top => 2.0,

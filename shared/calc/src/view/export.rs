@@ -19,8 +19,11 @@ pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String,
 
 fn write_csv(sheet: &Sheet, values: &Values, separator: char, room: &mut usize) -> Result<String, TooSparse> {
     let value = |key: CellKey| {
-        let origin =
-            if let Some(Cell::Number(_)) = sheet.cell(key) { NumberOrigin::Given } else { NumberOrigin::Computed };
+        let origin = if let Some(Cell::Number(_)) = sheet.cell(key) {
+            NumberOrigin::Given
+        } else {
+            NumberOrigin::Computed
+        };
         match values.cell_value(sheet, key) {
             CalcValue::Text(text) => csv::escape_formula(text),
             other => other.to_text(sheet.effective_format(key).as_deref(), origin),

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use foldhash::fast::FixedState;
 use rustidocs_sheet::exchange::plain::NumberOrigin;
 use rustidocs_sheet::{
-    SheetAction, CellKey, Condition, DimensionKey, Filter, InputContext, PersonalFilter, PersonalFilters, Selection, Sheet,
-    CellInput, format,
+    CellInput, CellKey, Condition, DimensionKey, Filter, InputContext, PersonalFilter, PersonalFilters,
+    Selection, Sheet, SheetAction, format,
 };
 use shared::limits::FILTER_CHOICES_MAX;
 
@@ -208,7 +208,9 @@ impl Predicate<'_> {
             Condition::Except(values) => Predicate::Except(values),
             Condition::Contains(text) => Predicate::Contains(text.to_lowercase()),
             Condition::Greater(number) => Predicate::Between(round_to_display(*number), f64::INFINITY, false),
-            Condition::Less(number) => Predicate::Between(f64::NEG_INFINITY, round_to_display(*number), false),
+            Condition::Less(number) => {
+                Predicate::Between(f64::NEG_INFINITY, round_to_display(*number), false)
+            }
             Condition::Between(one, other) => {
                 Predicate::Between(round_to_display(one.min(*other)), round_to_display(one.max(*other)), true)
             }
@@ -224,7 +226,9 @@ impl Predicate<'_> {
             Predicate::Contains(text) => values.display_text(sheet, key).to_lowercase().contains(text),
             Predicate::Between(from, to, with_ends) => match values.cell_value(sheet, key) {
                 CalcValue::Number(number) if *with_ends => (*from..=*to).contains(&round_to_display(number)),
-                CalcValue::Number(number) => *from < round_to_display(number) && round_to_display(number) < *to,
+                CalcValue::Number(number) => {
+                    *from < round_to_display(number) && round_to_display(number) < *to
+                }
                 _ => false,
             },
             Predicate::IsEmpty(empty) => canonical_text(values, sheet, key).is_empty() == *empty,
@@ -328,7 +332,11 @@ mod tests {
     #[test]
     fn column_values_are_listed_in_order_with_selection_state() {
         let mut fixture = Fixture::new();
-        fixture.change_filter(FilterChange::Set(0, Some(Condition::Except(["milk".to_owned()].into())), false));
+        fixture.change_filter(FilterChange::Set(
+            0,
+            Some(Condition::Except(["milk".to_owned()].into())),
+            false,
+        ));
         let offered = |fixture: &Fixture, col| {
             let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
             let choices = Values::default().choices(sheet, &sheet.filter().unwrap().0, col);
@@ -364,7 +372,11 @@ mod tests {
     #[test]
     fn edits_skip_filtered_out_rows() {
         let mut fixture = Fixture::new();
-        fixture.change_filter(FilterChange::Set(0, Some(Condition::Values(["tea".to_owned()].into())), false));
+        fixture.change_filter(FilterChange::Set(
+            0,
+            Some(Condition::Values(["tea".to_owned()].into())),
+            false,
+        ));
         let range = |from, to| CellRange::between(at(from), at(to));
         let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
         let summary = Values::default().summary(sheet, range("B2", "B5")).unwrap();

@@ -86,7 +86,8 @@ impl Values {
                     .filter(|share| *share >= SHRINK_MAX)
                     .unwrap_or(1.0),
             };
-        let titles = workbook.range_by_name_prefix(sheet, "Print_Titles").filter(|titles| titles.rows() <= 20);
+        let titles =
+            workbook.range_by_name_prefix(sheet, "Print_Titles").filter(|titles| titles.rows() <= 20);
         let titles = titles
             .map(|it| lines(sheet, Axis::Row, it.first_row, it.last_row))
             .filter(|it| length(it) * scale < room[1] / 2.0)
@@ -142,7 +143,12 @@ impl Values {
     }
 
     /// Renders the charts that start in a range, with positions relative to its corner.
-    fn chart_images(&self, workbook: &Workbook, sheet: &Sheet, range: CellRange) -> Vec<(Rectangle, Arc<str>)> {
+    fn chart_images(
+        &self,
+        workbook: &Workbook,
+        sheet: &Sheet,
+        range: CellRange,
+    ) -> Vec<(Rectangle, Arc<str>)> {
         let picture = |(_, chart): (&str, &rustidocs_sheet::Chart)| {
             let at = Some(chart.anchor_position(sheet)).filter(|at| range.contains((at.row, at.col)))?;
             let before = |axis, first, own: usize| {

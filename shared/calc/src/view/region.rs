@@ -104,8 +104,10 @@ impl Values {
         if let Some((row, _)) = &filter {
             range.first_row = *row;
         }
-        let is_table =
-            sheet.tables().iter().any(|it| it.range.first_row == range.first_row && it.range.overlaps(&range));
+        let is_table = sheet
+            .tables()
+            .iter()
+            .any(|it| it.range.first_row == range.first_row && it.range.overlaps(&range));
         let header = below_frozen || is_table || filter.is_some() || self.has_header(sheet, range);
         Some(Region { range, header })
     }
@@ -135,7 +137,7 @@ impl Values {
 #[cfg(test)]
 mod tests {
     use rustidocs_sheet::document::genesis::FIRST_SHEET;
-    use rustidocs_sheet::{SheetAction, Filter, SheetDocument};
+    use rustidocs_sheet::{Filter, SheetAction, SheetDocument};
 
     use super::*;
 

@@ -134,8 +134,8 @@ impl Values {
     /// Returns the row and column counts up to the last cell with visible content.
     pub fn used_extent(&self, sheet: &Sheet) -> Position {
         let spilled = self.cells(sheet.id()).filter_map(|cell| sheet.position(cell));
-        let (row, col) =
-            spilled.fold(sheet.used_extent(), |(rows, cols), (row, col)| (rows.max(row + 1), cols.max(col + 1)));
+        let (row, col) = spilled
+            .fold(sheet.used_extent(), |(rows, cols), (row, col)| (rows.max(row + 1), cols.max(col + 1)));
         Position { row, col }
     }
 }

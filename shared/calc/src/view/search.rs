@@ -44,7 +44,8 @@ impl Values {
         };
         let mut hidden = 0;
         let found = workbook.sheets().iter().enumerate().filter(is_searched).flat_map(|(place, sheet)| {
-            let shows = |key: &CellKey| matcher.is_match(&self.display_text(sheet, *key)) || in_formula(sheet, *key);
+            let shows =
+                |key: &CellKey| matcher.is_match(&self.display_text(sheet, *key)) || in_formula(sheet, *key);
             let position = move |key: CellKey| {
                 let (row, col) = sheet.position(key)?;
                 Some((place, Position { row, col }))

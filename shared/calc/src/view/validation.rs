@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use rustidocs_sheet::data::validation::{DataValidation, ValidationSource};
 use rustidocs_sheet::exchange::plain::NumberOrigin;
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
-use rustidocs_sheet::{Cell, CellKey, Position, CellInput, Workbook, formula};
+use rustidocs_sheet::{Cell, CellInput, CellKey, Position, Workbook, formula};
 
 use crate::value::{CalcValue, Values};
 
@@ -150,9 +150,15 @@ mod tests {
         let offer = values.dropdown(document.workbook(), "s0", at("A2")).unwrap();
         let words: Vec<_> = offer.words.iter().map(|word| (&*word.shown, &*word.typed)).collect();
         assert_eq!((&words[..], &*offer.source), (&[("1,200", "1200"), ("oak", "oak")][..], "=Sheet1!D2:D4"));
-        assert_eq!(["1200", "oak", "", "=1+1"].map(|typed| fit(&document, "A2", typed)), [ValidationResult::Listed; 4]);
+        assert_eq!(
+            ["1200", "oak", "", "=1+1"].map(|typed| fit(&document, "A2", typed)),
+            [ValidationResult::Listed; 4]
+        );
         assert_eq!(fit(&document, "A10", "Oak"), ValidationResult::Refused);
-        assert_eq!([fit(&document, "B2", "no"), fit(&document, "B2", "maybe")], [ValidationResult::Listed, ValidationResult::Unlisted]);
+        assert_eq!(
+            [fit(&document, "B2", "no"), fit(&document, "B2", "maybe")],
+            [ValidationResult::Listed, ValidationResult::Unlisted]
+        );
         assert_eq!(fit(&document, "A1", "all"), ValidationResult::Listed, "the inserted row has no list");
     }
 

@@ -8,7 +8,7 @@ use crate::users::AccessRole;
 
 /// A document in the list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Listed {
+pub struct ListedDocument {
     /// Its metadata.
     #[serde(flatten)]
     pub meta: Meta,

@@ -6,7 +6,7 @@ use shared::resp::Value;
 use utoipa::ToSchema;
 
 use super::Sharing;
-use crate::{DocumentOptions, DocumentKind};
+use crate::{DocumentKind, DocumentOptions};
 
 /// The document schema version. A service never touches a document with a newer version.
 pub const SCHEMA: u64 = 1;

@@ -10,7 +10,7 @@ pub mod meta;
 pub mod search;
 pub mod sharing;
 
-pub use listed::{Listed, DocumentListView};
-pub use meta::{MetaLookup, Meta, SCHEMA};
+pub use listed::{DocumentListView, ListedDocument};
+pub use meta::{Meta, MetaLookup, SCHEMA};
 pub use search::Search;
 pub use sharing::Sharing;

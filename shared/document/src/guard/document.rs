@@ -9,11 +9,11 @@ use yrs::{Doc, ReadTxn, TransactionMut};
 
 use super::engine::{self, EnginePanic};
 use super::pending::PendingUpdates;
-use super::structure::{RollbackState, RecordOutcome, Structure};
+use super::structure::{RecordOutcome, RollbackState, Structure};
 use crate::update::weight::BLOCK_BYTES;
 use crate::update::wrap::{unwrap, wrap};
-use crate::update::{BadUpdate, UpdateLimits, MisplacedEditPolicy, Update, PendingPolicy};
-use crate::{DocumentOptions, DocumentKind};
+use crate::update::{BadUpdate, MisplacedEditPolicy, PendingPolicy, Update, UpdateLimits};
+use crate::{DocumentKind, DocumentOptions};
 
 /// A document that accepts updates from any client.
 ///
@@ -173,7 +173,8 @@ impl Document {
             self.broken = true;
             BadUpdate::Engine
         })?;
-        let news = news.map(|news| self.unwrap_update(news)).transpose().map_err(|EnginePanic| BadUpdate::Engine)?;
+        let news =
+            news.map(|news| self.unwrap_update(news)).transpose().map_err(|EnginePanic| BadUpdate::Engine)?;
         Ok((applied?, news))
     }
 
@@ -194,10 +195,17 @@ impl Document {
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
     pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, BadUpdate>> {
-        self.apply_all_within(updates, UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE })
+        self.apply_all_within(
+            updates,
+            UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE },
+        )
     }
 
-    fn apply_all_within(&mut self, updates: &[&[u8]], bounds: UpdateLimits) -> Vec<Result<ApplyOutcome, BadUpdate>> {
+    fn apply_all_within(
+        &mut self,
+        updates: &[&[u8]],
+        bounds: UpdateLimits,
+    ) -> Vec<Result<ApplyOutcome, BadUpdate>> {
         let mut decoded = Vec::new();
         self.admit_after_edits(&mut decoded);
         let results: Vec<_> = updates
@@ -353,7 +361,9 @@ impl Document {
             if !walked.deletes.is_empty() {
                 self.deletions.take();
             }
-            self.structure.record(&walked, &mut { usize::MAX }, &mut RollbackState::default()).map_err(|_| EnginePanic)
+            self.structure
+                .record(&walked, &mut { usize::MAX }, &mut RollbackState::default())
+                .map_err(|_| EnginePanic)
         });
         match entered {
             Ok(RecordOutcome::New | RecordOutcome::Known) => {
@@ -457,13 +467,16 @@ impl Document {
         if fit == RecordOutcome::Known && walked.deletes.is_empty() {
             return Ok(ApplyOutcome::Known);
         }
-        if (before.is_strange || before.is_outside_sheets) && bounds.misplaced == MisplacedEditPolicy::Refuse {
+        if (before.is_strange || before.is_outside_sheets) && bounds.misplaced == MisplacedEditPolicy::Refuse
+        {
             self.structure.remove(&mut before);
             return Err(if before.is_strange { BadUpdate::Misplaced } else { BadUpdate::OutsideSheets });
         }
         let cleaned = (!before.forgotten.is_empty()).then(|| walked.without(update, &before.forgotten));
         let wrapped = match &cleaned {
-            Some(cleaned) => wrap(&Update::parse(cleaned, UpdateLimits::DOCUMENT)?, cleaned, &before.exceptions),
+            Some(cleaned) => {
+                wrap(&Update::parse(cleaned, UpdateLimits::DOCUMENT)?, cleaned, &before.exceptions)
+            }
             None => wrap(&walked, update, &before.exceptions),
         };
         match engine::decode(wrapped.as_deref().or(cleaned.as_deref()).unwrap_or(update)) {

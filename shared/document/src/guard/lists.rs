@@ -8,7 +8,7 @@ use shared::protocol::state_vector::ClientId;
 use super::structure::{RollbackState, Structure};
 use crate::DocumentKind;
 use crate::update::content::ItemContent;
-use crate::update::parser::{UpdateBlock, BlockKind, DeleteRange, Id, Parent, Update};
+use crate::update::parser::{BlockKind, DeleteRange, Id, Parent, Update, UpdateBlock};
 use crate::update::{BadUpdate, UpdateLimits};
 
 /// All lists in a document.

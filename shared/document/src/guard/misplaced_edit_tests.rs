@@ -20,7 +20,8 @@ type EditId = (u64, u64);
 
 fn crafted_chars() -> impl Strategy<Value = Vec<CraftedChar>> {
     let side = || proptest::option::weighted(0.7, any::<Index>());
-    let letter = (1..5u64, side(), side()).prop_map(|(client, left, right)| CraftedChar { client, left, right });
+    let letter =
+        (1..5u64, side(), side()).prop_map(|(client, left, right)| CraftedChar { client, left, right });
     proptest::collection::vec(letter, 1..12)
 }
 

@@ -116,7 +116,11 @@ pub(super) struct Order {
 impl Order {
     /// Inserts edits. `looks` is the remaining budget for comparing edits between neighbors. The neighbors
     /// must be known and in the same list.
-    pub(super) fn insert_entry(&mut self, entry: &OrderEntry, looks: &mut usize) -> Result<(), OrderRejection> {
+    pub(super) fn insert_entry(
+        &mut self,
+        entry: &OrderEntry,
+        looks: &mut usize,
+    ) -> Result<(), OrderRejection> {
         let author = self.numbers.get(&entry.id.client).copied();
         if let Some(author) = author
             && self.extend(author, entry)

@@ -16,12 +16,12 @@ use std::hash::BuildHasher;
 use shared::limits::UPDATE_NESTING_MAX;
 use shared::protocol::state_vector::{ClientId, StateVector};
 
-use super::order::{OrderEntry, Order, OrderRejection};
+use super::order::{Order, OrderEntry, OrderRejection};
 use crate::DocumentKind;
 use crate::roots::{CONTENT, META, OF_SHEET};
 use crate::update::BadUpdate;
 use crate::update::content::{ARRAY, ItemContent, MAP, TEXT, UNSAID, XML_TEXT};
-use crate::update::parser::{UpdateBlock, BlockKind, Id, Parent, Update};
+use crate::update::parser::{BlockKind, Id, Parent, Update, UpdateBlock};
 use crate::update::wrap::WrapExceptions;
 
 /// A list of edits: a shared type and a key within it.
@@ -219,7 +219,11 @@ impl Structure {
 
     /// Records each client's blocks in order, every block after its dependencies. Like Yjs, this uses a stack
     /// of clients.
-    fn record_blocks(&mut self, update: &Update<'_>, before: &mut RollbackState) -> Result<RecordOutcome, BadUpdate> {
+    fn record_blocks(
+        &mut self,
+        update: &Update<'_>,
+        before: &mut RollbackState,
+    ) -> Result<RecordOutcome, BadUpdate> {
         let mut clients: Vec<ClientQueue<'_, '_>> =
             update.clients().map(|blocks| ClientQueue { blocks, next: 0, waits: false }).collect();
         let index_of: HashMap<ClientId, usize> = match clients.len() {
@@ -266,7 +270,11 @@ impl Structure {
         Ok(fit)
     }
 
-    fn record_block(&mut self, block: &UpdateBlock<'_>, before: &mut RollbackState) -> Result<RecordOutcome, BadUpdate> {
+    fn record_block(
+        &mut self,
+        block: &UpdateBlock<'_>,
+        before: &mut RollbackState,
+    ) -> Result<RecordOutcome, BadUpdate> {
         let known = self.clock(block.id.client);
         if block.kind == BlockKind::Skip {
             return Ok(RecordOutcome::Known);
@@ -318,7 +326,8 @@ impl Structure {
             Parent::Root(name) => self.root_list(name, key),
             Parent::Type(id) => self.nested_list(id, key)?,
         };
-        let too_deep = matches!(content, ItemContent::Type(_)) && usize::from(list.depth) >= UPDATE_NESTING_MAX;
+        let too_deep =
+            matches!(content, ItemContent::Type(_)) && usize::from(list.depth) >= UPDATE_NESTING_MAX;
         if is_invalid_content(content, list) || too_deep {
             return Err(PlacementError::Strange);
         }
@@ -344,7 +353,10 @@ impl Structure {
         }
         let in_text = list.hash == self.text;
         if in_text
-            && matches!(content, ItemContent::Binary | ItemContent::Values | ItemContent::Subdocument | ItemContent::Embed)
+            && matches!(
+                content,
+                ItemContent::Binary | ItemContent::Values | ItemContent::Subdocument | ItemContent::Embed
+            )
         {
             before.exceptions.in_text.insert(block.id);
         }
@@ -395,7 +407,12 @@ impl Structure {
     }
 
     /// Checks that a block whose first edits are known continues in the same list.
-    fn check_continuation(&self, block: &UpdateBlock<'_>, known: u32, list: List) -> Result<List, PlacementError> {
+    fn check_continuation(
+        &self,
+        block: &UpdateBlock<'_>,
+        known: u32,
+        list: List,
+    ) -> Result<List, PlacementError> {
         if block.id.clock == known {
             return Ok(list);
         }

@@ -112,7 +112,8 @@ fn duplicate_edit_is_reported_as_known() {
 #[test]
 fn new_part_of_an_update_is_a_standalone_update() {
     let ana = client(1);
-    let (mut document, mut other) = (Document::new(DocumentKind::Text, 9), Document::new(DocumentKind::Text, 8));
+    let (mut document, mut other) =
+        (Document::new(DocumentKind::Text, 9), Document::new(DocumentKind::Text, 8));
     for update in [insert(&ana, 0, "hello"), delete(&ana, 1, 1)] {
         document.apply(&update).unwrap();
         other.apply(&update).unwrap();
@@ -206,7 +207,8 @@ fn discards_blocks_with_foreign_neighbor_or_invalid_parent() {
 #[test]
 fn values_embedded_in_text_have_length_one_and_round_trip() {
     let ana = client(1);
-    let (mut document, mut window) = (Document::new(DocumentKind::Text, 9), crate::TextDocument::new(8).unwrap());
+    let (mut document, mut window) =
+        (Document::new(DocumentKind::Text, 9), crate::TextDocument::new(8).unwrap());
     let first = insert(&ana, 0, "ab");
     // After "a": null, an object with two keys, and a BigInt. After them, a subdocument.
     let values = CraftedUpdate::blocks(2, 3, 0)
@@ -270,8 +272,9 @@ fn discards_types_nested_too_deeply_across_updates() {
     let mut document = Document::new(DocumentKind::Text, 9);
     let first = CraftedUpdate::blocks(1, 1, 0).byte(0x07).numbers(&[1]).text("deep").byte(0).finish();
     assert_eq!(document.apply(&first), Ok(ApplyOutcome::New));
-    let nested =
-        |clock: u64| CraftedUpdate::blocks(1, 1, clock).byte(0x07).numbers(&[0, 1, clock - 1]).byte(0).finish();
+    let nested = |clock: u64| {
+        CraftedUpdate::blocks(1, 1, clock).byte(0x07).numbers(&[0, 1, clock - 1]).byte(0).finish()
+    };
     let deepest = (1..1_000).find(|clock| is_sanitized(document.apply(&nested(*clock))));
     assert_eq!(deepest, Some(shared::limits::UPDATE_NESTING_MAX as u64));
     document.snapshot().unwrap();

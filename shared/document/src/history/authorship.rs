@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 
 use crate::update::parser::{BlockKind, Id};
-use crate::update::{UpdateLimits, Update};
+use crate::update::{Update, UpdateLimits};
 
 /// The source of an insertion or a deletion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,7 +38,11 @@ impl Authorship {
         for block in update.blocks.iter().filter(|block| block.kind != BlockKind::Skip) {
             // Every client creates these on demand.
             let is_nobodys = block.id.client >= FIRST_RESERVED_CLIENT;
-            self.inserted.claim(block.id, block.end(), if is_nobodys { EditOrigin::Earlier } else { inserted });
+            self.inserted.claim(
+                block.id,
+                block.end(),
+                if is_nobodys { EditOrigin::Earlier } else { inserted },
+            );
         }
         update.deletes.iter().for_each(|delete| self.deleted.claim(delete.id, delete.end(), deleted));
     }

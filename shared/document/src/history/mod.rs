@@ -18,7 +18,7 @@ pub mod word_diff;
 mod writer;
 
 pub use authorship::{Authorship, EditOrigin};
-pub use trace::{TracePiece, Trace};
+pub use trace::{Trace, TracePiece};
 
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::writer::{ListPosition, UpdateWriter};
-use super::{Authorship, TracePiece, Trace};
+use super::{Authorship, Trace, TracePiece};
 use crate::update::BadUpdate;
 use crate::update::parser::{Id, Parent};
 

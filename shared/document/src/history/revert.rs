@@ -4,7 +4,7 @@
 //! is kept, as is any paragraph or other type of theirs that someone else has written in.
 
 use super::writer::{ListPosition, UpdateWriter};
-use super::{EditOrigin, TracePiece, Trace};
+use super::{EditOrigin, Trace, TracePiece};
 use crate::update::parser::{Id, Parent};
 
 struct Reverter<'t, 'l, 'a> {
@@ -20,7 +20,9 @@ pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Vec<
     while let Some((parent, is_theirs)) = types.pop() {
         for key in trace.keys(parent).map(Some).chain([None]) {
             let staying = match key {
-                Some(key) => reverting.revert_value(&mut writer, parent, key, is_theirs).into_iter().collect(),
+                Some(key) => {
+                    reverting.revert_value(&mut writer, parent, key, is_theirs).into_iter().collect()
+                }
                 None => reverting.revert_children(&mut writer, parent),
             };
             types.extend(staying.iter().filter_map(|piece| Some((piece.as_type()?, piece.added == them))));
@@ -45,7 +47,9 @@ impl<'a> Reverter<'_, '_, 'a> {
                 }
                 None => writer.delete(&piece),
                 Some(removed) if removed == self.them && self.survives_revert(&piece) => {
-                    run.get_or_insert((Vec::new(), ListPosition { parent, key: None, between })).0.push(piece);
+                    run.get_or_insert((Vec::new(), ListPosition { parent, key: None, between }))
+                        .0
+                        .push(piece);
                 }
                 Some(_) => {}
             }
@@ -55,12 +59,20 @@ impl<'a> Reverter<'_, '_, 'a> {
     }
 
     /// Reverts a key's value, returning it if retained. A retained type by this author keeps its properties.
-    fn revert_value(&self, writer: &mut UpdateWriter, parent: Parent<'a>, key: &'a str, is_theirs: bool) -> Option<TracePiece> {
+    fn revert_value(
+        &self,
+        writer: &mut UpdateWriter,
+        parent: Parent<'a>,
+        key: &'a str,
+        is_theirs: bool,
+    ) -> Option<TracePiece> {
         let last = self.trace.pieces(parent, Some(key)).pop()?;
         let place = ListPosition { parent, key: Some(key), between: (Some(last.last_id()), None) };
         let is_live = last.removed.is_none();
         match self.trace.value_without(parent, key, self.them) {
-            Some(earlier) if !(is_live && (self.survives_revert(&last) || is_theirs && earlier.is_none())) => {
+            Some(earlier)
+                if !(is_live && (self.survives_revert(&last) || is_theirs && earlier.is_none())) =>
+            {
                 if is_live {
                     writer.delete(&last);
                 }
@@ -74,8 +86,10 @@ impl<'a> Reverter<'_, '_, 'a> {
     fn copy(&self, writer: &mut UpdateWriter, pieces: Vec<TracePiece>, place: ListPosition<'a>) {
         writer.copy(self.trace, pieces, place, |of, key| {
             let mut pieces = self.trace.pieces(Parent::Type(of.id), key);
-            let property =
-                pieces.last().filter(|last| of.added == self.them && last.is_live_or_deleted_by(self.them)).cloned();
+            let property = pieces
+                .last()
+                .filter(|last| of.added == self.them && last.is_live_or_deleted_by(self.them))
+                .cloned();
             pieces.retain(|piece| self.survives_revert(piece));
             if key.is_some() { pieces.pop().or(property).into_iter().collect() } else { pieces }
         });
@@ -88,6 +102,7 @@ impl<'a> Reverter<'_, '_, 'a> {
             let mut keys = self.trace.keys(parent).map(Some).chain([None]);
             keys.any(|key| self.trace.pieces(parent, key).iter().any(|piece| self.survives_revert(piece)))
         };
-        piece.is_live_or_deleted_by(self.them) && (piece.added != self.them || piece.as_type().is_some_and(holds_others))
+        piece.is_live_or_deleted_by(self.them)
+            && (piece.added != self.them || piece.as_type().is_some_and(holds_others))
     }
 }

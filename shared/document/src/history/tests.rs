@@ -9,7 +9,7 @@ use super::schema::DiffKind;
 use super::{Authorship, EditOrigin, Trace, word_diff};
 use crate::text::contents::Contents;
 use crate::update::parser::Id;
-use crate::{ApplyOutcome, Document, DocumentOptions, DocumentKind, TextDocument};
+use crate::{ApplyOutcome, Document, DocumentKind, DocumentOptions, TextDocument};
 
 const GUEST: EditOrigin = EditOrigin::By(1);
 const FIRST: Id = Id { client: 3, clock: 0 };

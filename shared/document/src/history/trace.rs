@@ -10,7 +10,7 @@ use super::{Authorship, EditOrigin};
 use crate::DocumentKind;
 use crate::guard::{Items, Lists};
 use crate::update::content::{self, ItemContent};
-use crate::update::parser::{UpdateBlock, BlockKind, Id, Parent};
+use crate::update::parser::{BlockKind, Id, Parent, UpdateBlock};
 use crate::update::{BadUpdate, Update};
 
 /// A document annotated with authorship. Includes deleted content only if it was created with `keep_deleted`.
@@ -69,7 +69,10 @@ impl<'a> Trace<'_, 'a> {
     pub fn pieces(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TracePiece> {
         let mut pieces = Vec::new();
         let len_max = if key.is_some() { 1 } else { u32::MAX };
-        self.items.all(parent, key).into_iter().for_each(|block| self.split_block(block, len_max, &mut pieces));
+        self.items
+            .all(parent, key)
+            .into_iter()
+            .for_each(|block| self.split_block(block, len_max, &mut pieces));
         // A key's last value wins.
         for lost in pieces.iter_mut().rev().skip(1).filter(|_| key.is_some()) {
             lost.removed.get_or_insert(EditOrigin::Unknown);
@@ -79,10 +82,18 @@ impl<'a> Trace<'_, 'a> {
 
     /// Returns the value a key would have without the edits by `them`, or `Some(None)` for no value. Returns
     /// `None` if they never changed it or someone else has since.
-    pub fn value_without(&self, parent: Parent<'a>, key: &str, them: EditOrigin) -> Option<Option<TracePiece>> {
+    pub fn value_without(
+        &self,
+        parent: Parent<'a>,
+        key: &str,
+        them: EditOrigin,
+    ) -> Option<Option<TracePiece>> {
         let pieces = self.pieces(parent, Some(key));
         let last = pieces.last().filter(|last| last.removed.unwrap_or(last.added) == them)?;
-        let earlier = pieces.iter().rfind(|piece| piece.added != them).filter(|piece| piece.is_live_or_deleted_by(them));
+        let earlier = pieces
+            .iter()
+            .rfind(|piece| piece.added != them)
+            .filter(|piece| piece.is_live_or_deleted_by(them));
         (earlier.is_some() || last.removed.is_none()).then(|| earlier.cloned())
     }
 
@@ -90,7 +101,8 @@ impl<'a> Trace<'_, 'a> {
         let BlockKind::Item { content, .. } = block.kind else { return };
         let (kind, mut rest) = Update::content(block, self.bytes);
         let is_list = matches!(kind, content::STRING | content::VALUES | content::JSON);
-        let (mut id, is_deleted) = (block.id, self.items.is_deleted(block.id) || content == ItemContent::Deleted);
+        let (mut id, is_deleted) =
+            (block.id, self.items.is_deleted(block.id) || content == ItemContent::Deleted);
         // Such content has a length prefix, which is rewritten for each piece.
         if is_list && rest.number().is_err() {
             return;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use shared::protocol::lib0::{write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;
 
-use super::{TracePiece, Trace};
+use super::{Trace, TracePiece};
 use crate::update::content::{HAS_KEY, HAS_ORIGIN, HAS_RIGHT_ORIGIN};
 use crate::update::parser::{Id, Parent};
 
@@ -51,7 +51,10 @@ impl UpdateWriter {
             for piece in pieces {
                 let parent = Parent::Type(self.next);
                 for key in piece.as_type().into_iter().flat_map(|of| trace.keys(of).map(Some).chain([None])) {
-                    lists.push_back((choose(&piece, key), ListPosition { parent, key, between: (None, None) }));
+                    lists.push_back((
+                        choose(&piece, key),
+                        ListPosition { parent, key, between: (None, None) },
+                    ));
                 }
                 place.between.0 = Some(self.write_item(&piece, place));
             }
@@ -73,7 +76,11 @@ impl UpdateWriter {
     }
 
     /// Writes one item. Returns the id of its last edit.
-    fn write_item(&mut self, piece: &TracePiece, ListPosition { parent, key, between: (left, right) }: ListPosition<'_>) -> Id {
+    fn write_item(
+        &mut self,
+        piece: &TracePiece,
+        ListPosition { parent, key, between: (left, right) }: ListPosition<'_>,
+    ) -> Id {
         let ((kind, content), out) = (&piece.encoded, &mut self.bytes);
         let flags =
             [(left.is_some(), HAS_ORIGIN), (right.is_some(), HAS_RIGHT_ORIGIN), (key.is_some(), HAS_KEY)];

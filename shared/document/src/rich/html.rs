@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use super::outline::{self, OutlineBlock, OutlineCell, Inline, ListItem, InlineRun, InlineStyle};
+use super::outline::{self, Inline, InlineRun, InlineStyle, ListItem, OutlineBlock, OutlineCell};
 
 /// Renders blocks as HTML.
 pub(super) fn write(blocks: &[OutlineBlock<'_>]) -> String {

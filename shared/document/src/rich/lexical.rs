@@ -9,8 +9,8 @@ use super::encode::NewChild;
 use super::node::{RichTextMark, RichTextNode};
 use super::{MARK_BYTES, prosemirror};
 use crate::text::contents::formats::ByteBudget;
-use crate::text::contents::tree::{self, TreeItem};
 use crate::text::contents::plain_text::LEXICAL_INLINE;
+use crate::text::contents::tree::{self, TreeItem};
 use crate::update::content::{MAP, XML_ELEMENT, XML_TEXT};
 
 /// Marks, in the bit order of a text node's `__format`.
@@ -29,11 +29,18 @@ pub(super) fn read(parent: &tree::TypeNode<'_>, budget: &ByteBudget) -> Vec<Rich
 }
 
 /// Reads the children of an element that may be inside a link to `href`.
-fn read_into(parent: &tree::TypeNode<'_>, href: Option<&str>, budget: &ByteBudget, nodes: &mut Vec<RichTextNode>) {
+fn read_into(
+    parent: &tree::TypeNode<'_>,
+    href: Option<&str>,
+    budget: &ByteBudget,
+    nodes: &mut Vec<RichTextNode>,
+) {
     let mut format = 0;
     for item in &parent.children {
         match item {
-            TreeItem::Letters(letters) => nodes.push(RichTextNode::from_text(letters, marks(format, href, budget))),
+            TreeItem::Letters(letters) => {
+                nodes.push(RichTextNode::from_text(letters, marks(format, href, budget)))
+            }
             TreeItem::Type(child) => match child.lexical_type() {
                 Some("linebreak") => nodes.push(RichTextNode::new("hardBreak", Vec::new())),
                 _ if child.kind == MAP => format = text_format(child, budget),
@@ -55,7 +62,8 @@ fn marks(format: u64, href: Option<&str>, budget: &ByteBudget) -> Vec<RichTextMa
     let formats = FORMATS.iter().enumerate().filter(|(bit, _)| format >> bit & 1 == 1);
     let formats = formats.map(|(_, kind)| RichTextMark { kind: (*kind).to_owned(), attrs: None });
     let href = href.filter(|href| budget.take(MARK_BYTES + href.len()));
-    let link = href.map(|href| RichTextMark { kind: "link".to_owned(), attrs: Some(json!({ "href": href })) });
+    let link =
+        href.map(|href| RichTextMark { kind: "link".to_owned(), attrs: Some(json!({ "href": href })) });
     formats.chain(link).collect()
 }
 
@@ -81,7 +89,8 @@ fn convert_block(kind: &str, properties: Map<String, Value>, content: Vec<RichTe
         "quote" => RichTextNode::new("blockquote", as_blocks(content)),
         "code" => {
             let code = RichTextNode::new(kind, content).text_content();
-            let content = if code.is_empty() { Vec::new() } else { vec![RichTextNode::from_text(&code, Vec::new())] };
+            let content =
+                if code.is_empty() { Vec::new() } else { vec![RichTextNode::from_text(&code, Vec::new())] };
             RichTextNode::new("codeBlock", content).with_attr("language", properties["__language"].as_str())
         }
         "list" => match properties["__listType"].as_str() {
@@ -91,9 +100,8 @@ fn convert_block(kind: &str, properties: Map<String, Value>, content: Vec<RichTe
             Some("check") => RichTextNode::new("taskList", items(content, true)),
             _ => RichTextNode::new("bulletList", items(content, false)),
         },
-        "listitem" => {
-            RichTextNode::new("listItem", as_blocks(content)).with_attr("checked", properties["__checked"].as_bool())
-        }
+        "listitem" => RichTextNode::new("listItem", as_blocks(content))
+            .with_attr("checked", properties["__checked"].as_bool()),
         "table" => RichTextNode::new(kind, content),
         "tablerow" => RichTextNode::new("tableRow", content),
         "tablecell" => {
@@ -151,7 +159,8 @@ fn items(content: Vec<RichTextNode>, are_tasks: bool) -> Vec<RichTextNode> {
             blocks.insert(0, RichTextNode::new("paragraph", Vec::new()));
         }
         items.push(
-            RichTextNode::new(if are_tasks { "taskItem" } else { "listItem" }, blocks).with_attr("checked", checked),
+            RichTextNode::new(if are_tasks { "taskItem" } else { "listItem" }, blocks)
+                .with_attr("checked", checked),
         );
     }
     items

@@ -44,10 +44,10 @@ pub use error::RichTextError;
 pub use node::RichTextNode;
 use shared::protocol::StateVector;
 
-use crate::guard::{EnginePanic, Document, Lists};
+use crate::guard::{Document, EnginePanic, Lists};
 use crate::text::contents::formats::ByteBudget;
-use crate::text::contents::tree::{self, Tree};
 use crate::text::contents::plain_text;
+use crate::text::contents::tree::{self, Tree};
 use crate::update::content::{MAP, XML_ELEMENT, XML_TEXT};
 use crate::update::parser::{Id, Parent};
 use crate::{DocumentKind, META};
@@ -101,7 +101,10 @@ pub fn read(document: &Document) -> Result<Option<RichTextNode>, EnginePanic> {
 }
 
 /// Returns the update that appends `content`, without applying it.
-pub(crate) fn append_update(document: &Document, content: &RichTextNode) -> Result<Option<Vec<u8>>, RichTextError> {
+pub(crate) fn append_update(
+    document: &Document,
+    content: &RichTextNode,
+) -> Result<Option<Vec<u8>>, RichTextError> {
     let bytes = document.encode_since(&StateVector::new())?;
     let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
     let tree = Tree::new(&lists, &bytes);

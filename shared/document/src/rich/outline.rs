@@ -99,7 +99,12 @@ fn blocks(nodes: &[RichTextNode], depth: usize) -> Vec<OutlineBlock<'_>> {
 }
 
 /// Appends the blocks for a node and for the nodes BlockNote has indented `under` it.
-fn push<'a>(node: &'a RichTextNode, under: &'a [RichTextNode], depth: usize, out: &mut Vec<OutlineBlock<'a>>) {
+fn push<'a>(
+    node: &'a RichTextNode,
+    under: &'a [RichTextNode],
+    depth: usize,
+    out: &mut Vec<OutlineBlock<'a>>,
+) {
     let children = node.children();
     let number = |key: &str| node.attr(key).as_u64();
     let start = number("start").or(number("order")).unwrap_or(1).min(START_MAX);
@@ -123,7 +128,8 @@ fn push<'a>(node: &'a RichTextNode, under: &'a [RichTextNode], depth: usize, out
             return push_item((node.kind == "numberedListItem").then_some(start), item, out);
         }
         "table" if children.iter().all(|row| row.text.is_none()) => {
-            let cells = |row: &'a RichTextNode| row.children().iter().map(|node| cell(node, depth + 1)).collect();
+            let cells =
+                |row: &'a RichTextNode| row.children().iter().map(|node| cell(node, depth + 1)).collect();
             out.push(OutlineBlock::Table(children.iter().map(cells).collect()));
         }
         "image" | "video" | "audio" | "file" => {
@@ -142,7 +148,9 @@ fn push<'a>(node: &'a RichTextNode, under: &'a [RichTextNode], depth: usize, out
 /// Appends a BlockNote item to the preceding list, or starts a new list.
 fn push_item<'a>(start: Option<u64>, item: ListItem<'a>, out: &mut Vec<OutlineBlock<'a>>) {
     match out.last_mut() {
-        Some(OutlineBlock::List { start: first, items }) if first.is_some() == start.is_some() => items.push(item),
+        Some(OutlineBlock::List { start: first, items }) if first.is_some() == start.is_some() => {
+            items.push(item)
+        }
         _ => out.push(OutlineBlock::List { start, items: vec![item] }),
     }
 }

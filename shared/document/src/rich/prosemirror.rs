@@ -85,7 +85,12 @@ pub(super) fn write(nodes: &[RichTextNode]) -> Vec<NewChild> {
             let (name, children) = (node.kind.clone(), write(node.children()));
             NewChild::Type { kind: XML_ELEMENT, name, attributes: attributes.collect(), children }
         }
-        _ => NewChild::Type { kind: XML_TEXT, name: String::new(), attributes: Vec::new(), children: runs(nodes) },
+        _ => NewChild::Type {
+            kind: XML_TEXT,
+            name: String::new(),
+            attributes: Vec::new(),
+            children: runs(nodes),
+        },
     });
     shared.collect()
 }
@@ -93,7 +98,9 @@ pub(super) fn write(nodes: &[RichTextNode]) -> Vec<NewChild> {
 /// Converts text nodes to characters, with a format at every mark boundary.
 fn runs(texts: &[RichTextNode]) -> Vec<NewChild> {
     let end = |mark: &RichTextMark| NewChild::Format(mark.kind.clone(), Value::Null);
-    let begin = |mark: &RichTextMark| NewChild::Format(mark.kind.clone(), mark.attrs.clone().unwrap_or_else(|| json!({})));
+    let begin = |mark: &RichTextMark| {
+        NewChild::Format(mark.kind.clone(), mark.attrs.clone().unwrap_or_else(|| json!({})))
+    };
     let mut items = Vec::new();
     let mut active: &[RichTextMark] = &[];
     for text in texts {

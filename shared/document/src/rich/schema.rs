@@ -52,7 +52,11 @@ struct Schema<'a> {
 }
 
 /// Checks that the editor of `document` can load `content`, which is a `doc` or one block.
-pub(super) fn check(dialect: Dialect, document: &RichTextNode, content: &RichTextNode) -> Result<(), RichTextError> {
+pub(super) fn check(
+    dialect: Dialect,
+    document: &RichTextNode,
+    content: &RichTextNode,
+) -> Result<(), RichTextError> {
     // Lexical creates a node for every newline and tab.
     let splits =
         if dialect == Dialect::Lexical { content.text_content().matches(['\n', '\t']).count() } else { 0 };
@@ -256,7 +260,8 @@ fn check_attributes(kind: &str, attrs: Option<&Map<String, Value>>) -> Result<()
             ("codeBlock", "language")
             | ("image", "src" | "url" | "alt" | "title")
             | ("link", "target" | "rel" | "title") => (!value.is_string()).then(|| "a string".into()),
-            _ => exceeds_depth(value, VALUE_DEPTH_MAX).then(|| format!("at most {VALUE_DEPTH_MAX} levels deep")),
+            _ => exceeds_depth(value, VALUE_DEPTH_MAX)
+                .then(|| format!("at most {VALUE_DEPTH_MAX} levels deep")),
         };
         if let Some(wanted) = wanted {
             let pointer = format!("/attrs/{}", key.replace('~', "~0").replace('/', "~1"));
@@ -269,7 +274,9 @@ fn check_attributes(kind: &str, attrs: Option<&Map<String, Value>>) -> Result<()
 fn exceeds_depth(value: &Value, levels: usize) -> bool {
     match value {
         Value::Array(values) => levels == 0 || values.iter().any(|value| exceeds_depth(value, levels - 1)),
-        Value::Object(members) => levels == 0 || members.values().any(|value| exceeds_depth(value, levels - 1)),
+        Value::Object(members) => {
+            levels == 0 || members.values().any(|value| exceeds_depth(value, levels - 1))
+        }
         _ => false,
     }
 }

@@ -154,8 +154,11 @@ fn empty_document_defaults_to_tiptap() {
 fn blocknote_accepts_native_and_tiptap_blocks_with_new_ids() {
     let mut text = load(BLOCKNOTE).0;
     let (own, tiptap) = (doc(&text), doc(&load(TIPTAP).0));
-    let after =
-        append("blocknote", &mut text, &RichTextNode::new("doc", [own.children(), tiptap.children()].concat()));
+    let after = append(
+        "blocknote",
+        &mut text,
+        &RichTextNode::new("doc", [own.children(), tiptap.children()].concat()),
+    );
     assert_eq!(after.children().len(), 1, "one blockGroup holds all");
     let joined_lists = tiptap.to_html().replace("</ul><ul>", "");
     assert_eq!(after.to_html(), own.to_html().repeat(2) + &joined_lists);
@@ -319,7 +322,8 @@ fn deepest_documents_fit_in_half_a_thread_stack() {
     for (kind, name) in kinds {
         let test = move || {
             let letters = shared_type(XML_TEXT, "", vec![NewChild::Letters("deep".into())]);
-            let nested = (1..UPDATE_NESTING_MAX).fold(letters, |inner, _| shared_type(kind, name, vec![inner]));
+            let nested =
+                (1..UPDATE_NESTING_MAX).fold(letters, |inner, _| shared_type(kind, name, vec![inner]));
             let mut text = document_with("any", &[nested]);
             let doc = doc(&text);
             let all = [doc.to_html(), doc.to_markdown(), serde_json::to_string(&doc).unwrap()];
@@ -337,8 +341,10 @@ fn repetition_of_long_marks_is_limited() {
     for _ in 0..5_000 {
         items.extend([NewChild::Format("bold".into(), json!({})), NewChild::Letters("b".into())]);
     }
-    let doc =
-        doc(&document_with("default", &[shared_type(XML_ELEMENT, "paragraph", vec![shared_type(XML_TEXT, "", items)])]));
+    let doc = doc(&document_with(
+        "default",
+        &[shared_type(XML_ELEMENT, "paragraph", vec![shared_type(XML_TEXT, "", items)])],
+    ));
     assert_eq!((doc.text_content().len(), &*doc.children()[0].children()[0].marks[0].kind), (5_000, "link"));
     assert!(serde_json::to_string(&doc).unwrap().len() < 2 * MARK_BYTES_MIN);
     let lines = node(link(&"b\n".repeat(5_000), &href));

@@ -5,7 +5,7 @@ use shared::protocol::state_vector::ClientId;
 use super::TextDocument;
 use super::anchor::{Anchor, AnchorSide};
 use crate::update::parser::{BlockKind, Id};
-use crate::update::{UpdateLimits, Update};
+use crate::update::{Update, UpdateLimits};
 
 /// Maximum number of deleted characters to skip when finding where an insertion began.
 const DELETED_MAX: usize = 16;
@@ -20,7 +20,8 @@ impl TextDocument {
     /// deleted.
     pub fn inserted_next(&self, at: usize) -> Option<usize> {
         let next = self.id_at(at).map(|id| Id { clock: id.clock + 1, ..id })?;
-        self.position(&Anchor::attached_to(next, AnchorSide::After)).filter(|at| self.id_at(*at) == Some(next))
+        self.position(&Anchor::attached_to(next, AnchorSide::After))
+            .filter(|at| self.id_at(*at) == Some(next))
     }
 
     /// Checks whether the characters on both sides of `at` were inserted concurrently, so that neither author
@@ -66,7 +67,13 @@ impl TextDocument {
         let earlier =
             known.iter().map(|(client, end)| (client, if client == id.client { id.clock } else { end }));
         let update = self.document().encode_since(&earlier.collect()).ok()?;
-        match Update::parse(&update, UpdateLimits::DOCUMENT).ok()?.blocks.iter().find(|block| block.id == id)?.kind {
+        match Update::parse(&update, UpdateLimits::DOCUMENT)
+            .ok()?
+            .blocks
+            .iter()
+            .find(|block| block.id == id)?
+            .kind
+        {
             BlockKind::Item { origin, right_origin, .. } => Some([origin, right_origin]),
             _ => None,
         }

@@ -12,7 +12,7 @@ use super::delta::Delta;
 use super::observer::{self, Changes};
 use super::visible::VisibleText;
 use super::{CONTENT, normalize_newlines};
-use crate::guard::{ApplyOutcome, EnginePanic, Document};
+use crate::guard::{ApplyOutcome, Document, EnginePanic};
 use crate::rich::{self, RichTextError};
 use crate::undo::{AMENDMENT, Direction, Undo};
 use crate::update::BadUpdate;

@@ -149,7 +149,10 @@ mod tests {
     #[test]
     fn positions_are_clamped_to_the_end() {
         let visible = VisibleText::new("a😀");
-        assert_eq!((visible.scalar_to_utf16(9), visible.utf16_to_scalar(9), visible.line_to_scalar(9)), (3, 2, 2));
+        assert_eq!(
+            (visible.scalar_to_utf16(9), visible.utf16_to_scalar(9), visible.line_to_scalar(9)),
+            (3, 2, 2)
+        );
         assert_eq!(visible.slice(1..9), "😀");
     }
 }

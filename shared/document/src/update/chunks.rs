@@ -10,7 +10,7 @@ use shared::limits::MESSAGE_BYTES_MAX;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;
 
-use super::content::{ItemContent, HAS_KEY, HAS_ORIGIN, HAS_RIGHT_ORIGIN};
+use super::content::{HAS_KEY, HAS_ORIGIN, HAS_RIGHT_ORIGIN, ItemContent};
 use super::parser::{BlockKind, DeleteRange, Id, Parent, Update};
 use super::{BadUpdate, UpdateLimits};
 
@@ -146,7 +146,8 @@ impl UpdateChunks {
         if end < bytes.len() {
             let units = text[..end].encode_utf16().count() as u32;
             let id = Id { clock: letters.id.clock + units, ..letters.id };
-            self.begun = Some(RemainingText { id, bytes: letters.bytes.start + end..letters.bytes.end, ..letters });
+            self.begun =
+                Some(RemainingText { id, bytes: letters.bytes.start + end..letters.bytes.end, ..letters });
         }
         Ok(())
     }
@@ -255,7 +256,8 @@ struct ClientQueue {
 fn sort_by_dependency(update: &Update<'_>) -> Vec<Block> {
     let mut clients: HashMap<ClientId, ClientQueue> = HashMap::new();
     for (at, block) in update.blocks.iter().enumerate() {
-        clients.entry(block.id.client).or_insert(ClientQueue { next: at, end: at, waits: false }).end = at + 1;
+        clients.entry(block.id.client).or_insert(ClientQueue { next: at, end: at, waits: false }).end =
+            at + 1;
     }
     let mut order = Vec::with_capacity(update.blocks.len());
     for blocks in update.clients() {

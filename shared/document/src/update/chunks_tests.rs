@@ -18,7 +18,9 @@ fn doc(client: u64) -> Doc {
 }
 
 fn pieces(update: &[u8], bytes_max: usize) -> Vec<Bytes> {
-    UpdateChunks::new(Bytes::copy_from_slice(update), UpdateLimits::LONG_MESSAGE, bytes_max).unwrap().collect()
+    UpdateChunks::new(Bytes::copy_from_slice(update), UpdateLimits::LONG_MESSAGE, bytes_max)
+        .unwrap()
+        .collect()
 }
 
 fn state(doc: &Doc) -> Vec<u8> {

@@ -89,7 +89,12 @@ impl ItemContent {
                         check_json(text)?;
                     }
                 }
-                Ok(ContentInfo { content: ItemContent::Values, len: length(len)?, values: len, is_exact: false })
+                Ok(ContentInfo {
+                    content: ItemContent::Values,
+                    len: length(len)?,
+                    values: len,
+                    is_exact: false,
+                })
             }
             BINARY => {
                 let is_exact = !reader.byte_string()?.starts_with(super::wrap::MARK);

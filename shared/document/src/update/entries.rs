@@ -12,7 +12,7 @@ use yrs::Any;
 use yrs::encoding::read::Cursor;
 
 use super::content::{self, ItemContent};
-use super::parser::{UpdateBlock, BlockKind, DeleteRange, Id, Parent, Update};
+use super::parser::{BlockKind, DeleteRange, Id, Parent, Update, UpdateBlock};
 use super::{BadUpdate, UpdateLimits};
 
 /// A first entry.
@@ -64,7 +64,8 @@ pub fn split<'a>(state: &'a [u8], keys: &[&str]) -> Result<(Vec<u8>, Vec<FirstEn
     };
     let maps: HashSet<Id> = update.blocks.iter().filter(is_map).map(|block| block.id).collect();
     let deletes = update.deletes.chunk_by(|one, other| one.id.client == other.id.client);
-    let deletes: HashMap<ClientId, &[DeleteRange]> = deletes.map(|ranges| (ranges[0].id.client, ranges)).collect();
+    let deletes: HashMap<ClientId, &[DeleteRange]> =
+        deletes.map(|ranges| (ranges[0].id.client, ranges)).collect();
     let (mut rest, mut entries) = (Sections::default(), Vec::new());
     for blocks in update.clients() {
         let deleted = deletes.get(&blocks[0].id.client).copied().unwrap_or_default();

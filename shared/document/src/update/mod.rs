@@ -14,21 +14,21 @@
 //! - `content`: kinds of content, their lengths, and nested values.
 //! - `wrap`: hides content that the merge engine would alter or misread.
 
+pub mod chunks;
 pub(super) mod content;
 pub mod entries;
-pub mod chunks;
 pub mod parser;
 pub mod weight;
 pub mod wrap;
 
 pub use chunks::UpdateChunks;
+pub use parser::{DeleteRange, Update, UpdateBlock};
 use shared::limits::{
     LONG_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX, STATE_BYTES_MAX, UPDATE_BLOCKS_MAX, UPDATE_CLIENTS_MAX,
     UPDATE_LOOKS_MAX,
 };
 use shared::protocol::lib0::Lib0Error;
 use shared::protocol::state_vector::{ClientId, StateVector};
-pub use parser::{UpdateBlock, DeleteRange, Update};
 pub use weight::Weight;
 
 /// Limits for an update.
@@ -80,10 +80,14 @@ impl UpdateLimits {
         waits: PendingPolicy::Keep,
     };
     /// Limits for a client update that has not been published yet.
-    pub const UNPUBLISHED: UpdateLimits =
-        UpdateLimits { misplaced: MisplacedEditPolicy::Refuse, waits: PendingPolicy::Refuse, ..UpdateLimits::MESSAGE };
+    pub const UNPUBLISHED: UpdateLimits = UpdateLimits {
+        misplaced: MisplacedEditPolicy::Refuse,
+        waits: PendingPolicy::Refuse,
+        ..UpdateLimits::MESSAGE
+    };
     /// Limits for a large client message, which is applied in chunks.
-    pub const LONG_MESSAGE: UpdateLimits = UpdateLimits { bytes: LONG_MESSAGE_BYTES_MAX, ..UpdateLimits::MESSAGE };
+    pub const LONG_MESSAGE: UpdateLimits =
+        UpdateLimits { bytes: LONG_MESSAGE_BYTES_MAX, ..UpdateLimits::MESSAGE };
     /// Limits for a complete saved document. Counts are unlimited, since anything once accepted must load.
     pub const DOCUMENT: UpdateLimits = UpdateLimits {
         bytes: STATE_BYTES_MAX,

@@ -12,7 +12,7 @@ use shared::protocol::lib0::{Lib0Reader, write_number};
 use shared::protocol::state_vector::{ClientId, StateVector};
 
 use super::content::{self, ItemContent};
-use super::{BadUpdate, UpdateLimits, ClockRange, UpdateSummary, Weight};
+use super::{BadUpdate, ClockRange, UpdateLimits, UpdateSummary, Weight};
 
 /// Id of one edit (Yjs: item id).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -148,7 +148,8 @@ impl<'a> Update<'a> {
     pub fn as_single_bool(&self, bytes: &[u8]) -> Option<bool> {
         /// A count of one, then lib0's tag for each boolean.
         const FLAGS: [([u8; 2], bool); 2] = [([1, 120], true), ([1, 121], false)];
-        let [block @ UpdateBlock { kind: BlockKind::Item { content: ItemContent::Values, .. }, .. }] = &self.blocks[..]
+        let [block @ UpdateBlock { kind: BlockKind::Item { content: ItemContent::Values, .. }, .. }] =
+            &self.blocks[..]
         else {
             return None;
         };
@@ -310,7 +311,10 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads an item's neighbors, parent and key.
-    fn item_header(&mut self, info: u8) -> Result<impl FnOnce(ItemContent) -> BlockKind<'a> + use<'a>, BadUpdate> {
+    fn item_header(
+        &mut self,
+        info: u8,
+    ) -> Result<impl FnOnce(ItemContent) -> BlockKind<'a> + use<'a>, BadUpdate> {
         let origin = if info & content::HAS_ORIGIN != 0 { Some(self.id()?) } else { None };
         let right_origin = if info & content::HAS_RIGHT_ORIGIN != 0 { Some(self.id()?) } else { None };
         let (mut parent, mut key) = (Parent::Neighbours, None);

@@ -4,7 +4,7 @@
 //! if each is its own block. With such a document plus its copy for saving, a service had 692 MB resident.
 
 use super::content::ItemContent;
-use super::parser::{UpdateBlock, BlockKind, Id};
+use super::parser::{BlockKind, Id, UpdateBlock};
 
 /// Weight of a block excluding content: the merge engine's item plus the guard's record.
 pub const BLOCK_BYTES: usize = 300;

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, HashSet};
 use shared::protocol::lib0::{Lib0Reader, write_byte_string, write_number};
 
 use super::content::{self, ItemContent};
-use super::parser::{UpdateBlock, BlockKind, Id, Update};
+use super::parser::{BlockKind, Id, Update, UpdateBlock};
 use super::{BadUpdate, UpdateLimits};
 
 /// Prefix that marks binary as wrapped content.
@@ -79,7 +79,12 @@ pub(crate) fn unwrap(bytes: Vec<u8>) -> Result<Vec<u8>, BadUpdate> {
     failed.map_or(Ok(unwrapped), Err)
 }
 
-fn wrap_block(block: &UpdateBlock<'_>, bytes: &[u8], in_text: bool, out: &mut Vec<u8>) -> Result<u64, BadUpdate> {
+fn wrap_block(
+    block: &UpdateBlock<'_>,
+    bytes: &[u8],
+    in_text: bool,
+    out: &mut Vec<u8>,
+) -> Result<u64, BadUpdate> {
     let (info, place, mut reader) = parts(block, bytes);
     let kind = info & content::KIND;
     match kind {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use shared::protocol::state_vector::ClientId;
 
-use super::collaborator::{PALETTE, Collaborator};
+use super::collaborator::{Collaborator, PALETTE};
 
 /// Gives each collaborator a unique color until the palette runs out. If several request the same color, the
 /// lowest client id wins. Sessions of the same user (same name and color) share a color.

@@ -9,9 +9,9 @@
 
 pub mod access;
 pub mod author;
+pub mod collaborator;
 pub mod colors;
 pub mod member;
-pub mod collaborator;
 pub mod presence;
 
 pub use access::{Access, AccessRole};

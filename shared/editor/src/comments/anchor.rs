@@ -194,7 +194,8 @@ impl CellAnchor {
     /// Returns the cell's sheet and position, or `None` if it was deleted.
     pub fn position<'w>(&self, workbook: &'w Workbook) -> Option<(&'w Sheet, Position)> {
         let sheet = workbook.sheet(&self.sheet)?;
-        let key = CellKey { row: sheet.rows().key_for_id(&self.row)?, col: sheet.cols().key_for_id(&self.col)? };
+        let key =
+            CellKey { row: sheet.rows().key_for_id(&self.row)?, col: sheet.cols().key_for_id(&self.col)? };
         sheet.position(key).map(|(row, col)| (sheet, Position { row, col }))
     }
 

@@ -1,6 +1,6 @@
 //! Comment commands and their permission checks.
 
-use rustidocs_document::users::{Author, AccessRole};
+use rustidocs_document::users::{AccessRole, Author};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -181,7 +181,11 @@ impl Commenter {
     }
 }
 
-fn start_thread(first: Comment, anchor: CommentAnchor, suggestion: Option<String>) -> Result<Thread, CommentError> {
+fn start_thread(
+    first: Comment,
+    anchor: CommentAnchor,
+    suggestion: Option<String>,
+) -> Result<Thread, CommentError> {
     check_length(anchor.quote())?;
     check_length(suggestion.as_deref().unwrap_or_default())?;
     let words = match (&anchor, &suggestion) {

@@ -13,7 +13,7 @@ mod command;
 
 pub use anchor::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
 pub use command::{CommentAction, CommentCommand, CommentError, Commenter, find_mentions};
-use rustidocs_document::users::{Author, AccessRole};
+use rustidocs_document::users::{AccessRole, Author};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -115,7 +115,8 @@ impl Thread {
     /// Deleting the first comment deletes the thread, so it is kept once others have replied.
     fn may_delete(&self, at: usize, person: &Author, role: AccessRole) -> bool {
         let mut going = self.comments.iter().enumerate().filter(|(other, _)| at == 0 || *other == at);
-        role == AccessRole::Admin || role >= AccessRole::Comment && going.all(|(_, it)| it.author.is_same_as(person))
+        role == AccessRole::Admin
+            || role >= AccessRole::Comment && going.all(|(_, it)| it.author.is_same_as(person))
     }
 }
 

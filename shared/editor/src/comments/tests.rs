@@ -66,7 +66,10 @@ fn commenter_cannot_decide_suggestions_or_delete_others_comments() {
         serde_json::from_value::<CommentAction>(command).unwrap().apply(id, known, &by)
     };
     let add = json!({ "do": "add", "anchor": anchor, "suggestion": "Sunday" });
-    assert_eq!(run("a", "Gil", AccessRole::Read, None, add.clone()), Err(CommentError::Role(AccessRole::Comment)));
+    assert_eq!(
+        run("a", "Gil", AccessRole::Read, None, add.clone()),
+        Err(CommentError::Role(AccessRole::Comment))
+    );
     let alone = run("a", "Gil", AccessRole::Comment, None, add).unwrap();
     let reply = json!({ "do": "reply", "thread": "a", "text": "Why?" });
     let answered = run("b", "Ana", AccessRole::Write, alone.clone(), reply).unwrap();

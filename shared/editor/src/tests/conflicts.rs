@@ -26,7 +26,9 @@ impl Fixture {
         let workbook = self.document.workbook();
         let cells =
             workbook.sheets().iter().flat_map(|sheet| sheet.cells().map(move |(key, _)| (sheet, key)));
-        cells.filter_map(|(sheet, key)| sheet.position(key).map(|_| workbook.input_text(sheet, key))).collect()
+        cells
+            .filter_map(|(sheet, key)| sheet.position(key).map(|_| workbook.input_text(sheet, key)))
+            .collect()
     }
 
     fn lost_values(&self) -> BTreeSet<String> {
@@ -89,7 +91,10 @@ fn conflict_reports_location_values_and_authors_until_resolved() {
         for (user, keep) in [(0, "current"), (1, "lost"), (0, "lost")] {
             users[user].resolve_all(keep);
             synchronize(&mut users);
-            assert_eq!((users[0].conflicts(), users[0].input_text("B2") == "=B1*5"), (vec![], keep == "lost"));
+            assert_eq!(
+                (users[0].conflicts(), users[0].input_text("B2") == "=B1*5"),
+                (vec![], keep == "lost")
+            );
             let again = json!({"do": "resolve_conflicts", "conflicts": [conflict.id], "keep": keep});
             assert_eq!(users[user].run(again), Err(EditError::NoConflict.into()));
             users[user].run(json!({"do": "undo"})).unwrap();
@@ -101,7 +106,9 @@ fn conflict_reports_location_values_and_authors_until_resolved() {
 
 #[test]
 fn stale_command_conflicts_only_with_other_users_values() {
-    for command in conflicting_commands().into_iter().map(|it| it.0).chain([json!({"do": "clear", "range": "A1:B3"})]) {
+    for command in
+        conflicting_commands().into_iter().map(|it| it.0).chain([json!({"do": "clear", "range": "A1:B3"})])
+    {
         for (second_user, expected) in [(1, vec!["5"]), (0, vec![])] {
             let [mut service, _] = ana_and_ben();
             service.user.seen = Some(service.document.seen());

@@ -6,7 +6,7 @@ use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cases;
 
 use super::*;
-use crate::oracle::{self, PriceListKind, ListEditor, STRUCTURAL, USERS};
+use crate::oracle::{self, ListEditor, PriceListKind, STRUCTURAL, USERS};
 
 struct Round {
     editors: Vec<ListEditor>,

@@ -11,7 +11,9 @@ use rustidocs_sheet::{AuthorId, Axis, EditError, Position, Selection, Sheet, She
 use serde_json::{Value, json};
 
 use crate::user::SelectedCells;
-use crate::{CommandLimits, Command, Draft, CommandNotice, CommandOutcome, CommandRejection, EditorUser, apply};
+use crate::{
+    Command, CommandLimits, CommandNotice, CommandOutcome, CommandRejection, Draft, EditorUser, apply,
+};
 
 struct Fixture {
     document: SheetDocument,
@@ -21,7 +23,8 @@ struct Fixture {
 impl Fixture {
     /// Creates a sheet from tab-separated rows.
     fn with_rows(rows: &str) -> Fixture {
-        let mut fixture = Fixture { document: SheetDocument::new(7).unwrap(), user: EditorUser::writer("Ana") };
+        let mut fixture =
+            Fixture { document: SheetDocument::new(7).unwrap(), user: EditorUser::writer("Ana") };
         fixture.run(json!({"do": "paste", "range": "A1", "text": rows})).unwrap();
         fixture
     }
@@ -95,7 +98,10 @@ fn reader_changing_shared_filter_gets_a_personal_one() {
     let toggle = json!({"do": "table", "what": "filter", "range": "A1"});
     fixture.run(toggle.clone()).unwrap();
     assert!(!fixture.run(above("1")).unwrap().edit.updates.is_empty());
-    let writer = std::mem::replace(&mut fixture.user, EditorUser { role: AccessRole::Read, ..EditorUser::writer("Ben") });
+    let writer = std::mem::replace(
+        &mut fixture.user,
+        EditorUser { role: AccessRole::Read, ..EditorUser::writer("Ben") },
+    );
 
     assert_eq!(fixture.run(toggle), Err(CommandRejection::ReadOnly), "the shared filter cannot be ended");
     let outcome = fixture.run(above("2")).unwrap();
@@ -156,7 +162,9 @@ fn side_effects_are_reported_as_notices() {
     let replaced = CommandNotice::Replaced { cells: 2, hidden: 0 };
     assert_eq!(notices(json!({"do": "replace", "text": "tea", "with": "t"})), Ok(vec![replaced]));
     assert_eq!(notices(json!({"do": "merge", "range": "A1:B2"})), Ok(vec![CommandNotice::Emptied(2)]));
-    for (strict, due) in [(false, Ok(vec![CommandNotice::Unlisted])), (true, Err(CommandRejection::NotListed))] {
+    for (strict, due) in
+        [(false, Ok(vec![CommandNotice::Unlisted])), (true, Err(CommandRejection::NotListed))]
+    {
         notices(json!({"do": "choices", "range": "D1", "source": "yes, no", "strict": strict})).unwrap();
         assert_eq!(notices(json!({"do": "type", "at": "D1", "text": "maybe"})), due);
     }
@@ -239,7 +247,11 @@ fn value_above_total_is_included_and_reported_however_entered() {
         fixture.run(json!({"do": "insert", "range": "A4", "axis": "rows"})).unwrap();
         let cut = fixture.run(json!({"do": "copy", "range": "C1", "cut": true})).unwrap();
         assert_eq!(cut.copied.unwrap().text, "40");
-        assert_eq!(fixture.run(command.clone()).unwrap().notices, [CommandNotice::Extended(at("A5"))], "{command}");
+        assert_eq!(
+            fixture.run(command.clone()).unwrap().notices,
+            [CommandNotice::Extended(at("A5"))],
+            "{command}"
+        );
         assert_eq!(fixture.input_text("A5"), "=SUM(A1:A4)", "{command}");
         fixture.run(json!({"do": "undo"})).unwrap();
         let kept = if command["do"] == "set_values" { "" } else { "40" };

@@ -53,15 +53,15 @@ pub(super) fn read(
     };
     let (mut found, mut failure) = (BTreeMap::new(), Ok(()));
     // Parsing a whole table into one tree would use too much memory.
-    package.visit_trees_within("content.xml", "table", &["table-column", "table-row"], |element| match element
-        .name()
-    {
-        "table" => {
-            found.insert(reader.layout.0.name.clone(), std::mem::take(&mut reader.layout));
-            reader.begin_sheet(&element);
+    package.visit_trees_within("content.xml", "table", &["table-column", "table-row"], |element| {
+        match element.name() {
+            "table" => {
+                found.insert(reader.layout.0.name.clone(), std::mem::take(&mut reader.layout));
+                reader.begin_sheet(&element);
+            }
+            "table-column" => reader.read_columns(&element),
+            _ => failure = std::mem::replace(&mut failure, Ok(())).and_then(|()| reader.read_rows(&element)),
         }
-        "table-column" => reader.read_columns(&element),
-        _ => failure = std::mem::replace(&mut failure, Ok(())).and_then(|()| reader.read_rows(&element)),
     })?;
     failure?;
     found.insert(reader.layout.0.name.clone(), reader.layout);
@@ -118,8 +118,10 @@ impl Reader<'_> {
     }
 
     fn read_rows(&mut self, row: &Element) -> Result<(), FileError> {
-        let (first, count) =
-            (self.row, repeat_count(row, "number-rows-repeated").min(Axis::Row.count().saturating_sub(self.row)));
+        let (first, count) = (
+            self.row,
+            repeat_count(row, "number-rows-repeated").min(Axis::Row.count().saturating_sub(self.row)),
+        );
         self.row += count;
         let is_found = self.named.property(row, "use-optimal-row-height").is_some_and(|it| it == "true");
         let height = self
@@ -188,7 +190,8 @@ impl Reader<'_> {
         let has_spans = cell.children.iter().any(|line| line.child("span").is_some());
         self.losses.add(Lost::RichTexts, usize::from(has_spans));
         let span = |rows, cols| {
-            let last = |first: usize, name, axis: Axis| (first + repeat_count(cell, name)).min(axis.count()) - 1;
+            let last =
+                |first: usize, name, axis: Axis| (first + repeat_count(cell, name)).min(axis.count()) - 1;
             CellRange::between(
                 at,
                 Position { row: last(at.row, rows, Axis::Row), col: last(at.col, cols, Axis::Col) },
@@ -204,8 +207,11 @@ impl Reader<'_> {
             merged => sheet.merges.extend((merged.cells() > 1).then_some(merged)),
         }
         if let Some(note) = cell.child("annotation") {
-            let lines: Vec<String> =
-                note.find_all("p").into_iter().map(|line| line.text.clone() + &line.joined_text("span")).collect();
+            let lines: Vec<String> = note
+                .find_all("p")
+                .into_iter()
+                .map(|line| line.text.clone() + &line.joined_text("span"))
+                .collect();
             let text = lines.join("\n");
             self.losses.add(Lost::LongTexts, usize::from(text.len() > NOTE_BYTES_MAX));
             sheet.notes.push(ImportedNote {

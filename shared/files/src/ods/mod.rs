@@ -6,7 +6,7 @@ use std::io::Cursor;
 
 use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::{Locale, Position, Style, CellInput};
+use rustidocs_sheet::{CellInput, Locale, Position, Style};
 
 use super::cached_values::replace_with_value;
 use super::losses::{Losses, Lost};
@@ -16,8 +16,8 @@ use super::xlsx::scope::WorkbookScope;
 use super::{FileError, date_time};
 
 mod layout;
-mod styles;
 mod names;
+mod styles;
 #[cfg(test)]
 mod tests;
 
@@ -70,10 +70,13 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         }
         for (row, col, formula) in formulas.used_cells() {
             let at = place(formulas.start(), row, col);
-            let cell = cells.entry(at).or_insert(ImportedCell { at, value: CellInput::Nothing, formula: None });
-            let plain = convert_formula(formula).and_then(|typed| scope.to_input_syntax(&typed, (Some(number), Some(at))));
-            cell.formula =
-                plain.map(|plain| if arrays.contains(at) { plain } else { add_implicit_intersection(&plain, &ranges) });
+            let cell =
+                cells.entry(at).or_insert(ImportedCell { at, value: CellInput::Nothing, formula: None });
+            let plain = convert_formula(formula)
+                .and_then(|typed| scope.to_input_syntax(&typed, (Some(number), Some(at))));
+            cell.formula = plain.map(|plain| {
+                if arrays.contains(at) { plain } else { add_implicit_intersection(&plain, &ranges) }
+            });
             if cell.formula.is_none() {
                 replace_with_value(cell, formula.trim_start_matches("of:"), &mut layout.notes, &mut losses);
             }

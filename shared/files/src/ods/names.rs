@@ -3,11 +3,11 @@
 
 use quick_xml::escape::unescape;
 use quick_xml::events::Event;
-use rustidocs_sheet::formula::to_absolute;
 use rustidocs_sheet::formula::convert::rebase_to_cell;
+use rustidocs_sheet::formula::to_absolute;
 use rustidocs_sheet::{Axis, Position};
 
-use super::{reference, convert_formula};
+use super::{convert_formula, reference};
 use crate::FileError;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, attribute};
@@ -33,8 +33,10 @@ pub(super) fn read(
             "named-range" => (text("name"), text("cell-range-address").and_then(|it| reference(&it))),
             "named-expression" => {
                 let formula = text("expression").unwrap_or_default();
-                let formula =
-                    convert_formula(&format!("={}", formula.trim_start_matches("of:").trim_start_matches('=')));
+                let formula = convert_formula(&format!(
+                    "={}",
+                    formula.trim_start_matches("of:").trim_start_matches('=')
+                ));
                 (text("name"), formula.map(|it| it[1..].to_owned()))
             }
             _ => return Ok(()),
@@ -52,7 +54,9 @@ pub(super) fn read(
 
 /// Rebases a formula written for the cell `base` to A1.
 fn rebase_to_a1(formula: &str, base: Option<&str>) -> Option<String> {
-    let base =
-        base.and_then(|base| Position::from_a1(&base.rsplit('.').next()?.replace('$', ""))).unwrap_or_default();
-    rebase_to_cell(formula, Position { row: Axis::Row.count() - base.row, col: Axis::Col.count() - base.col }).ok()
+    let base = base
+        .and_then(|base| Position::from_a1(&base.rsplit('.').next()?.replace('$', "")))
+        .unwrap_or_default();
+    rebase_to_cell(formula, Position { row: Axis::Row.count() - base.row, col: Axis::Col.count() - base.col })
+        .ok()
 }

@@ -189,7 +189,9 @@ impl Builder {
             MarkdownToken::Event(Event::Text(text)) => self.run(Inline::Text(text.replace('\n', " ")), false),
             MarkdownToken::Event(Event::Code(code)) => self.run(Inline::Text(code.to_string()), true),
             MarkdownToken::Event(Event::HardBreak) => self.run(Inline::Break, false),
-            MarkdownToken::Event(Event::TaskListMarker(is_done)) => self.marker = Some(Marker::Task(*is_done)),
+            MarkdownToken::Event(Event::TaskListMarker(is_done)) => {
+                self.marker = Some(Marker::Task(*is_done))
+            }
             MarkdownToken::Event(Event::Rule) => {
                 self.end_paragraph();
                 self.blocks.push(FlowBlock::Rule);
@@ -243,8 +245,10 @@ impl Builder {
     fn block(&mut self, tag: &Tag<'_>) {
         match tag {
             Tag::Heading { level, id, .. } => {
-                self.style =
-                    ParagraphStyle::Heading { level: *level as usize, index: id.as_ref().map(|_| self.headings) };
+                self.style = ParagraphStyle::Heading {
+                    level: *level as usize,
+                    index: id.as_ref().map(|_| self.headings),
+                };
                 self.headings += 1;
             }
             Tag::CodeBlock(_) => self.style = ParagraphStyle::Code,
@@ -297,7 +301,10 @@ impl Builder {
     }
 
     fn end_paragraph(&mut self) {
-        if !self.runs.is_empty() || self.marker.is_some() || matches!(self.style, ParagraphStyle::Heading { .. }) {
+        if !self.runs.is_empty()
+            || self.marker.is_some()
+            || matches!(self.style, ParagraphStyle::Heading { .. })
+        {
             self.blocks.push(FlowBlock::Paragraph(Paragraph {
                 style: self.style,
                 lists: self.lists.len().min(DEPTH_MAX),

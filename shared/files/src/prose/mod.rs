@@ -37,13 +37,13 @@ mod excerpt;
 pub mod flow;
 mod from_html;
 mod notes;
-mod tokens;
 mod text;
 mod to_html;
+mod tokens;
 
 pub use archive::zip;
 pub use excerpt::{Excerpt, ExcerptCell};
-pub use notes::{Note, Notes, pad_for_paste, is_text};
+pub use notes::{Note, Notes, is_text, pad_for_paste};
 pub(crate) use notes::{read, read_clipboard};
 pub use text::{EmbedContent, TextExport, TextFile};
 

@@ -8,12 +8,12 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use percent_encoding::percent_decode_str;
 use pulldown_cmark::{Event, LinkType, Options, Parser, Tag};
-use rustidocs_markdown::{Embed, OPTIONS, PICTURE_BYTES_MAX, PICTURES_MAX, DocumentImage};
+use rustidocs_markdown::{DocumentImage, Embed, OPTIONS, PICTURE_BYTES_MAX, PICTURES_MAX};
 use serde::{Deserialize, Serialize};
 use shared::limits::FILE_BYTES_MAX;
 
 use super::tokens::text_until_end;
-use super::{CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, docx, from_html, scheme, content_too_large};
+use super::{CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, docx, from_html, scheme};
 use crate::FileError;
 use crate::extensions::{DELIMITED, DOCUMENTS, WORKBOOKS};
 use crate::import::{COMPOUND, is_binary};
@@ -256,7 +256,8 @@ impl<'f> Reader<'f> {
             return Ok(None);
         };
         if !self.shown.contains_key(&file) {
-            let name = self.read_entry(&file, PICTURE_BYTES_MAX)?.and_then(|bytes| self.read.store_image(bytes));
+            let name =
+                self.read_entry(&file, PICTURE_BYTES_MAX)?.and_then(|bytes| self.read.store_image(bytes));
             self.shown.insert(file.clone(), name);
         }
         Ok(self.shown.get(&file).cloned().flatten())

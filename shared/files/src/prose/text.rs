@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pulldown_cmark::{Event, Parser, Tag, TagEnd};
-use rustidocs_markdown::{Embed, OPTIONS, PICTURES_MAX, DocumentImage, is_markdown};
+use rustidocs_markdown::{DocumentImage, Embed, OPTIONS, PICTURES_MAX, is_markdown};
 use rustidocs_sheet::style::Align;
 
 use super::excerpt::{Excerpt, ExcerptCell};
 use super::flow::Flow;
 use super::tokens::{ParsedMarkdown, text_until_end};
 use super::{
-    CONTENT_BYTES_MAX, COPY_ATTRIBUTE, RANGES_MAX, SOURCE_BYTES_MAX, docx, escape_markup, to_html,
-    content_too_large, zip,
+    CONTENT_BYTES_MAX, COPY_ATTRIBUTE, RANGES_MAX, SOURCE_BYTES_MAX, content_too_large, docx, escape_markup,
+    to_html, zip,
 };
 use crate::FileError;
 use crate::Format;

@@ -6,9 +6,9 @@ use base64::engine::general_purpose::STANDARD;
 use pulldown_cmark::Event;
 use pulldown_cmark::html::push_html;
 
-use super::tokens::{Heading, MarkdownToken, ParsedMarkdown};
 use super::text::TextExport;
-use super::{CONTENT_BYTES_MAX, SOURCE_ATTRIBUTE, escape_markup, content_too_large};
+use super::tokens::{Heading, MarkdownToken, ParsedMarkdown};
+use super::{CONTENT_BYTES_MAX, SOURCE_ATTRIBUTE, content_too_large, escape_markup};
 use crate::FileError;
 
 const STYLE: &str = "\
@@ -43,7 +43,9 @@ pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<Str
                 MarkdownToken::Event(event) => return Some(event.clone()),
                 MarkdownToken::Contents => table_of_contents(&pieces.headings),
                 MarkdownToken::Note(at) => format!("<sup><a href=\"#note:{0}\">{0}</a></sup>", at + 1),
-                MarkdownToken::Math(math) => format!("<span {SOURCE_ATTRIBUTE}=\"{0}\">{0}</span>", escape_markup(math)),
+                MarkdownToken::Math(math) => {
+                    format!("<span {SOURCE_ATTRIBUTE}=\"{0}\">{0}</span>", escape_markup(math))
+                }
                 MarkdownToken::Picture { address, words } => {
                     let (picture, bytes) = text.image(address)?;
                     let data = STANDARD.encode(bytes);
@@ -73,7 +75,11 @@ pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<Str
 
 fn table_of_contents(headings: &[Heading]) -> String {
     let entry = |Heading { level, words, id }: &Heading| {
-        format!("<p style=\"margin-left: {}em\"><a href=\"#{id}\">{}</a></p>\n", level - 1, escape_markup(words))
+        format!(
+            "<p style=\"margin-left: {}em\"><a href=\"#{id}\">{}</a></p>\n",
+            level - 1,
+            escape_markup(words)
+        )
     };
     format!("<nav {SOURCE_ATTRIBUTE}=\"[TOC]\">\n{}</nav>\n", headings.iter().map(entry).collect::<String>())
 }

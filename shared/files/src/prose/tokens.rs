@@ -51,7 +51,8 @@ impl<'a> ParsedMarkdown<'a> {
     /// Parses Markdown. A footnote the body never references stays in place as a paragraph.
     pub(super) fn parse(source: &'a str, text: &TextExport, losses: &mut Losses) -> ParsedMarkdown<'a> {
         let numbers = used_notes(source);
-        let mut pieces = ParsedMarkdown { notes: vec![Vec::new(); numbers.len()], ..ParsedMarkdown::default() };
+        let mut pieces =
+            ParsedMarkdown { notes: vec![Vec::new(); numbers.len()], ..ParsedMarkdown::default() };
         let mut events = parse(source).into_iter();
         let (mut note, mut is_in_link, mut is_link_kept, mut has_contents) = (None, false, false, false);
         let (mut defined, mut label, mut cell_end) = (BTreeSet::new(), None, 0);
@@ -76,7 +77,9 @@ impl<'a> ParsedMarkdown<'a> {
                 }
                 Event::FootnoteReference(name) => {
                     let number = numbers.get(&name.to_lowercase());
-                    out.push(number.map_or(MarkdownToken::Event(Event::Text(written.into())), |at| MarkdownToken::Note(*at)));
+                    out.push(number.map_or(MarkdownToken::Event(Event::Text(written.into())), |at| {
+                        MarkdownToken::Note(*at)
+                    }));
                     continue;
                 }
                 Event::InlineMath(_) | Event::DisplayMath(_) => {
@@ -130,7 +133,9 @@ impl<'a> ParsedMarkdown<'a> {
         let (mut taken, mut start, mut words) = (BTreeMap::<String, usize>::new(), 0, String::new());
         for at in 0..self.body.len() {
             match &self.body[at] {
-                MarkdownToken::Event(Event::Start(Tag::Heading { .. })) => (start, words) = (at, String::new()),
+                MarkdownToken::Event(Event::Start(Tag::Heading { .. })) => {
+                    (start, words) = (at, String::new())
+                }
                 MarkdownToken::Event(Event::Text(text) | Event::Code(text)) => words.push_str(text),
                 MarkdownToken::Event(Event::HardBreak) => words.push(' '),
                 MarkdownToken::Math(math) => words.push_str(math),
@@ -141,7 +146,8 @@ impl<'a> ParsedMarkdown<'a> {
                     let name = if *count == 0 { name } else { format!("{name}-{count}") };
                     let heading =
                         Heading { level: *level as usize, words: std::mem::take(&mut words), id: name };
-                    if let MarkdownToken::Event(Event::Start(Tag::Heading { id, .. })) = &mut self.body[start] {
+                    if let MarkdownToken::Event(Event::Start(Tag::Heading { id, .. })) = &mut self.body[start]
+                    {
                         *id = Some(heading.id.clone().into());
                     }
                     self.headings.push(heading);
@@ -202,7 +208,11 @@ fn push_image<'a>(
     losses.add(Lost::Pictures, is_foreign.into());
     if is_foreign && !is_in_link && is_allowed_link(&address) {
         let words = if words.is_empty() { address.clone() } else { words.into() };
-        out.extend([link(address), MarkdownToken::Event(Event::Text(words)), MarkdownToken::Event(Event::End(TagEnd::Link))]);
+        out.extend([
+            link(address),
+            MarkdownToken::Event(Event::Text(words)),
+            MarkdownToken::Event(Event::End(TagEnd::Link)),
+        ]);
     } else {
         out.push(MarkdownToken::Event(Event::Text(words.into())));
     }

@@ -110,7 +110,12 @@ fn office_art(bytes: &[u8]) -> impl Iterator<Item = (usize, usize, Fields<'_>)> 
 
 impl Drawings {
     /// Processes a sheet record.
-    pub(super) fn read_record(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
+    pub(super) fn read_record(
+        &mut self,
+        kind: usize,
+        mut fields: Fields<'_>,
+        globals: &Globals,
+    ) -> Option<()> {
         match kind {
             records::MSO_DRAWING | records::CONTINUE => {
                 office_art(fields.0).try_for_each(|record| self.next.read_record(record))?

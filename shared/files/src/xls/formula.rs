@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use rustidocs_sheet::Position;
 use rustidocs_sheet::formula::convert::push_sheet_name;
 use rustidocs_sheet::formula::functions::{FUNCTIONS, Function};
-use rustidocs_sheet::grid::address::{Corner, AddressPart, Reference};
+use rustidocs_sheet::grid::address::{AddressPart, Corner, Reference};
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::Globals;

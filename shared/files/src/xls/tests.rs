@@ -182,7 +182,8 @@ fn drawing_continues_after_an_object_and_its_text() {
 #[test]
 fn drawing_is_hidden_only_if_flag_is_set_and_in_use() {
     let is_hidden = |flags: u32| {
-        let (mut drawings, mut parts) = (super::drawings::Drawings::default(), super::PackageBuilder::default());
+        let (mut drawings, mut parts) =
+            (super::drawings::Drawings::default(), super::PackageBuilder::default());
         let properties = [&[0x13, 0, 0x0b, 0xf0, 6, 0, 0, 0, 0xbf, 3][..], &flags.to_le_bytes()].concat();
         let picture = [0x15, 0, 18, 0, 8, 0, 1, 0];
         for (kind, bytes) in [(super::records::MSO_DRAWING, &properties[..]), (super::records::OBJ, &picture)]

@@ -138,7 +138,8 @@ impl Worksheet {
             xml += &format!("<row r='{}' {attributes}>", row + 1);
             for (&col, Cell { style, formula, first }) in cells {
                 let shared = first.and_then(|first| self.shared.get(&first)).map(|(length, bytes)| {
-                    let text = formula::decode(bytes, *length, FormulaOwner::Shared(Position { row, col }), globals);
+                    let text =
+                        formula::decode(bytes, *length, FormulaOwner::Shared(Position { row, col }), globals);
                     format!("<f>{}</f>", escape(text))
                 });
                 let (name, formula) = (cell_name(row, col), shared.as_ref().unwrap_or(formula));
@@ -157,7 +158,9 @@ impl Worksheet {
     /// Reads cell styles, formulas and notes.
     fn read_cell_record(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
         use records::{BLANK, BOOL_ERR, LABEL, LABEL_SST, MUL_BLANK, MUL_RK, NUMBER, RK};
-        let text = |fields: Fields<'_>, length| escape(formula::decode(fields.0, length, FormulaOwner::Cell, globals));
+        let text = |fields: Fields<'_>, length| {
+            escape(formula::decode(fields.0, length, FormulaOwner::Cell, globals))
+        };
         match kind {
             BLANK | BOOL_ERR | LABEL | LABEL_SST | NUMBER | RK => {
                 let [row, col, style] = fields.words()?;
@@ -305,8 +308,9 @@ fn data_validation(mut fields: Fields<'_>, globals: &Globals) -> Option<String> 
     let mut tokens = || fields.words().and_then(|[length, _]| fields.bytes(length));
     let (source, _upper_bound, ranges) = (tokens()?, tokens()?, fields.ranges()?);
     let first = ranges.first()?.positions().next()?;
-    let source =
-        escape(formula::decode(source, source.len(), FormulaOwner::Shared(first), globals).replace('\0', ","));
+    let source = escape(
+        formula::decode(source, source.len(), FormulaOwner::Shared(first), globals).replace('\0', ","),
+    );
     let kind = if bits(low, 0, 4) == 3 { "list" } else { "custom" };
     let is_strict = bits(high, 3, 1) == 1 && bits(low, 4, 3) == 0;
     let ranges: Vec<String> = ranges.iter().map(|range| range.name()).collect();

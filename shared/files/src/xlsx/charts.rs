@@ -10,7 +10,7 @@ use rustidocs_sheet::chart::ChartSeries;
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedChart, ImportedSheet};
 use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::grid::address::column_name;
-use rustidocs_sheet::{CellRange, ChartKind, DataLayout, Stacking, Style, CellInput};
+use rustidocs_sheet::{CellInput, CellRange, ChartKind, DataLayout, Stacking, Style};
 use shared::limits::CHART_SERIES_MAX;
 
 use super::address::corners;
@@ -200,8 +200,9 @@ pub(super) fn read(
     let is_plain = |it: &ChartSeries| {
         !it.is_line && !it.is_secondary && !it.shows_hidden && it.color.is_none() && it.labels.is_empty()
     };
-    let same =
-        layouts.into_iter().find(|layout| series.iter().all(is_plain) && plotted_series(sheet, data, *layout) == all);
+    let same = layouts
+        .into_iter()
+        .find(|layout| series.iter().all(is_plain) && plotted_series(sheet, data, *layout) == all);
     // Every chart gets our axes and legend.
     losses.add(Lost::ChartDetails, 1);
     Some(ImportedChart {

@@ -34,9 +34,11 @@ pub(super) fn read(
     let mut found = Vec::new();
     for drawing in package.relationships(part)?.iter().filter(|relation| relation.kind == "drawing") {
         let (relations, mut anchors) = (package.relationships(&drawing.target)?, Vec::new());
-        package.visit_trees(&drawing.target, &["oneCellAnchor", "twoCellAnchor", "absoluteAnchor"], |anchor| {
-            anchors.push(anchor)
-        })?;
+        package.visit_trees(
+            &drawing.target,
+            &["oneCellAnchor", "twoCellAnchor", "absoluteAnchor"],
+            |anchor| anchors.push(anchor),
+        )?;
         let target = |element: &Element, name| {
             let id = element.attribute(name)?;
             relations.iter().find(|relation| relation.id == id).map(|relation| &relation.target)
@@ -49,7 +51,8 @@ pub(super) fn read(
                 package.visit_trees(part, &["chart"], |theirs| {
                     found.extend(charts::read(&theirs, sheet, theme, &place, losses))
                 })?;
-            } else if let Some(blip) = anchor.child("pic").and_then(|picture| picture.find_all("blip").pop()) {
+            } else if let Some(blip) = anchor.child("pic").and_then(|picture| picture.find_all("blip").pop())
+            {
                 let file = target(blip, "embed")
                     .map(|part| package.bytes(part, SHEET_PICTURE_BYTES_MAX))
                     .transpose()?
@@ -121,8 +124,10 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style]
         let ([across, down], [width, height]) = (zoom(ours.offset, 1.0 / ZOOM), zoom(ours.size, 1.0 / ZOOM));
         let (written, kind) = match ours.kind {
             ChartKind::Picture => {
-                let image =
-                    ours.picture.as_ref().and_then(|picture| Image::new_from_buffer(&picture.to_bytes()).ok());
+                let image = ours
+                    .picture
+                    .as_ref()
+                    .and_then(|picture| Image::new_from_buffer(&picture.to_bytes()).ok());
                 let image = image.map(|image| image.set_scale_to_size(width, height, false));
                 (
                     image.is_some_and(|image| {

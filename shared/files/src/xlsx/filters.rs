@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rust_xlsxwriter::{FilterCondition, FilterCriteria, Worksheet};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedFilter, ImportedSheet};
-use rustidocs_sheet::{Axis, Condition, CellInput};
+use rustidocs_sheet::{Axis, CellInput, Condition};
 
 use super::address::corners;
 use super::layout::range;
@@ -48,10 +48,9 @@ fn condition(column: &Element, sheet: &ImportedSheet, col: usize) -> Option<Cond
         let values: BTreeSet<String> = values.chain(flag(&list.start, "blank").then(String::new)).collect();
         // Files list numbers as displayed, so only unformatted ones match ours.
         let is_text = |value: &String| {
-            sheet
-                .cells
-                .iter()
-                .any(|cell| cell.at.col == col && matches!(&cell.value, CellInput::Text(text) if text == value))
+            sheet.cells.iter().any(|cell| {
+                cell.at.col == col && matches!(&cell.value, CellInput::Text(text) if text == value)
+            })
         };
         let is_same = |value: &String| {
             !value.contains(|c: char| c.is_ascii_digit()) || value.parse::<i64>().is_ok() || is_text(value)

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait, broadcasts_over, takes_array};
+use rustidocs_sheet::formula::functions::{FunctionTrait, broadcasts_over, has_trait, takes_array};
 use rustidocs_sheet::formula::scan::{FormulaToken, bracketed_len, scan};
 
 /// Prefixes added in files, longest first.
@@ -56,7 +56,8 @@ fn restore_operators(mut formula: String) -> String {
             Token::Close => {
                 let Some((function, start, has_comma)) = calls.pop() else { break };
                 let outer = calls.iter().rfind(|(outer, ..)| !outer.is_empty());
-                let takes_union = outer.is_some_and(|(outer, ..)| has_trait(outer, FunctionTrait::TakesUnion));
+                let takes_union =
+                    outer.is_some_and(|(outer, ..)| has_trait(outer, FunctionTrait::TakesUnion));
                 let (before, behind) = match function {
                     "ANCHORARRAY" => ("", "#"),
                     "SINGLE" => ("@(", ")"),
@@ -111,7 +112,11 @@ pub(crate) fn add_implicit_intersection(formula: &str, ranges: &BTreeSet<String>
 
 /// Converts a formula to file syntax, and reports whether it must be an array formula. Returns `None` if it
 /// cannot be written.
-pub(super) fn to_file_syntax(formula: &str, ranges: &BTreeSet<String>, fills: bool) -> Option<(String, bool)> {
+pub(super) fn to_file_syntax(
+    formula: &str,
+    ranges: &BTreeSet<String>,
+    fills: bool,
+) -> Option<(String, bool)> {
     let (mut out, mut has_at, mut has_anchor) = (String::new(), false, false);
     let mut reference_at = None;
     for piece in scan(formula).ok().filter(|_| can_be_written(formula))? {

@@ -58,7 +58,11 @@ pub(super) struct WorksheetLayout {
 }
 
 /// Reads a worksheet part.
-pub(super) fn read(package: &mut Package<'_>, part: &str, losses: &mut Losses) -> Result<WorksheetLayout, FileError> {
+pub(super) fn read(
+    package: &mut Package<'_>,
+    part: &str,
+    losses: &mut Losses,
+) -> Result<WorksheetLayout, FileError> {
     let mut layout = WorksheetLayout::default();
     package.visit_elements(part, |element| layout.read_element(element, losses))?;
     Ok(layout)
@@ -202,7 +206,8 @@ impl WorksheetLayout {
             centered.chunk_by(|at, next| *next == Position { col: at.col + 1, ..*at } && !is_filled(next));
         for run in runs.filter(|run| run.len() > 1 && is_filled(&run[0])) {
             let range = CellRange::between(run[0], run[run.len() - 1]);
-            if self.merges.len() < FILE_MERGES_MAX && !self.merges.iter().any(|other| other.overlaps(&range)) {
+            if self.merges.len() < FILE_MERGES_MAX && !self.merges.iter().any(|other| other.overlaps(&range))
+            {
                 self.merges.push(range);
             }
         }

@@ -18,21 +18,21 @@ mod drawings;
 mod filters;
 pub(crate) mod formula;
 mod layout;
-mod validations;
-mod styles;
 mod notes;
 mod read;
 mod rules;
 pub(crate) mod scope;
 mod settings;
 mod shared_formulas;
+mod styles;
 mod table_styles;
 mod tables;
 mod theme;
+mod validations;
 pub(crate) mod write;
 
-pub(super) use styles::normalize_font;
 pub(super) use read::{cell, read};
+pub(super) use styles::normalize_font;
 pub(super) use write::write;
 
 /// Pixel width of a digit, including its share of the cell padding. Files measure column width in digits of

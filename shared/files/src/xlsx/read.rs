@@ -9,15 +9,15 @@ use rustidocs_sheet::exchange::imported_workbook::{
     ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook,
 };
 use rustidocs_sheet::style::rules::{Operand, Test};
-use rustidocs_sheet::{Axis, Locale, Position, Style, CellInput};
+use rustidocs_sheet::{Axis, CellInput, Locale, Position, Style};
 use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 
 use super::layout::{self, WorksheetLayout};
 use super::scope::WorkbookScope;
 use super::shared_formulas::SharedFormulas;
 use super::theme::Theme;
-use super::{DIGIT_PIXELS, drawings, formula, validations, styles, notes, rules, settings, tables};
-use crate::cached_values::{replace_with_value, mark};
+use super::{DIGIT_PIXELS, drawings, formula, notes, rules, settings, styles, tables, validations};
+use crate::cached_values::{mark, replace_with_value};
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, attribute, damaged, flag};
 use crate::{FileError, date_time};
@@ -172,7 +172,11 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     for (sheet, (place, arrays)) in book.sheets.iter_mut().zip(all_arrays) {
         let typed = |stored: &str, at| {
             let plain = scope.to_input_syntax(stored, (Some(place), Some(at)))?;
-            let meant = if arrays.contains(at) { plain.clone() } else { formula::add_implicit_intersection(&plain, &ranges) };
+            let meant = if arrays.contains(at) {
+                plain.clone()
+            } else {
+                formula::add_implicit_intersection(&plain, &ranges)
+            };
             // Only an address can take an `@` prefix.
             if scope.tables.is_empty() || meant != plain {
                 Some(meant)
@@ -238,11 +242,9 @@ fn apply_defaults(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64
     sheet.lines.extend(
         widths.into_iter().filter(|_| width.is_some()).map(|col| lines(Axis::Col, col, 1, width, None)),
     );
-    sheet.lines.extend(
-        scales.into_iter().map(|(row, scale)| {
-            lines(Axis::Row, row, 1, Some((scale * Axis::Row.default_size()).round()), None)
-        }),
-    );
+    sheet.lines.extend(scales.into_iter().map(|(row, scale)| {
+        lines(Axis::Row, row, 1, Some((scale * Axis::Row.default_size()).round()), None)
+    }));
     if styles.first().is_some_and(|usual| *usual != Style::default()) {
         sheet.lines.insert(0, lines(Axis::Col, 0, Axis::Col.count(), None, Some(0)));
     }

@@ -6,8 +6,8 @@ use rust_xlsxwriter::{
     ConditionalFormatDuplicate, ConditionalFormatFormula, ConditionalFormatText, ConditionalFormatTextRule,
     ConditionalFormatType, ConditionalFormatValue, Formula, Worksheet, XlsxError,
 };
-use rustidocs_sheet::formula::{to_absolute, shift};
-use rustidocs_sheet::style::rules::{Operand, Rule, ColorStop, Test, Threshold};
+use rustidocs_sheet::formula::{shift, to_absolute};
+use rustidocs_sheet::style::rules::{ColorStop, Operand, Rule, Test, Threshold};
 use rustidocs_sheet::style::{Border, BorderLine, Borders};
 use rustidocs_sheet::{CellRange, Position, Style};
 use shared::limits::SHEET_RULES_MAX;
@@ -39,7 +39,9 @@ pub(super) fn read(
     package.visit_trees(sheet, &["conditionalFormatting"], |group| {
         // Excel uses an extended form, with more elements, for formulas that refer to other sheets.
         let ranges = ranges(&group.attribute("sqref").unwrap_or_else(|| group.joined_text("sqref")));
-        let Some(all) = ranges.iter().copied().reduce(|one, other| one.bounding_union(&other)) else { return };
+        let Some(all) = ranges.iter().copied().reduce(|one, other| one.bounding_union(&other)) else {
+            return;
+        };
         for theirs in group.find_all("cfRule") {
             // An entry with no priority only extends another rule.
             let Some(priority) = number(&theirs.start, "priority") else { continue };
@@ -87,8 +89,12 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
         let stop = |(at, color): (&Element, &&Element)| {
             Some(ColorStop { at: threshold(at, &mut values)?, color: theme.cell_color(color)? })
         };
-        let stops =
-            element.find_all("cfvo").into_iter().zip(colors.iter().cycle()).map(stop).collect::<Option<_>>()?;
+        let stops = element
+            .find_all("cfvo")
+            .into_iter()
+            .zip(colors.iter().cycle())
+            .map(stop)
+            .collect::<Option<_>>()?;
         let is_hidden = matches!(element.attribute("showValue").as_deref(), Some("0" | "false"));
         let style = Style { number_format: is_hidden.then(|| NO_NUMBER.to_owned()), ..Style::default() };
         return Some(Rule { test, stops, values, style, is_open: true })

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quick_xml::escape::unescape;
 use quick_xml::events::Event;
-use rustidocs_sheet::formula::to_absolute;
 use rustidocs_sheet::formula::convert::{push_sheet_name, rebase_to_cell};
 use rustidocs_sheet::formula::scan::{FormulaToken, bracketed_len, scan};
 use rustidocs_sheet::formula::structured;
+use rustidocs_sheet::formula::to_absolute;
 use rustidocs_sheet::grid::address::Reference;
 use rustidocs_sheet::{Position, SheetTable};
 
@@ -122,7 +122,9 @@ impl WorkbookScope {
 
     /// Returns a name's formula in input syntax, if it means the same in every cell.
     fn absolute_formula(&self, stored: &str, sheet: Option<usize>) -> Option<String> {
-        let typed = self.to_input_syntax(stored, (sheet, None)).and(self.to_input_syntax_with_tables(stored, (sheet, None)))?;
+        let typed = self
+            .to_input_syntax(stored, (sheet, None))
+            .and(self.to_input_syntax_with_tables(stored, (sheet, None)))?;
         let dollars = |formula: &str| formula.matches('$').count();
         (dollars(&to_absolute(&typed).ok()?) == dollars(&typed)).then_some(typed)
     }
@@ -138,7 +140,13 @@ impl WorkbookScope {
         formula::to_input_syntax(&self.convert(stored, place, true, 0)?)
     }
 
-    fn convert(&self, stored: &str, place: FormulaLocation, keeps_tables: bool, depth: usize) -> Option<String> {
+    fn convert(
+        &self,
+        stored: &str,
+        place: FormulaLocation,
+        keeps_tables: bool,
+        depth: usize,
+    ) -> Option<String> {
         let push_name = |out: &mut String, name: &str| {
             let relative = (!self.relative.is_empty()).then(|| self.relative.get(&name.to_lowercase()));
             let Some(stored) = relative.flatten() else {
@@ -167,7 +175,12 @@ impl WorkbookScope {
                 self.push_reference(&mut out, sheets?, after, push_name)?
             } else if after.starts_with('[') || length == 0 && first == '[' {
                 let (brackets, after) = after.split_at(bracketed_len(after)?);
-                out.push_str(&self.structured_reference(self.table(word, place)?, brackets, place, keeps_tables)?);
+                out.push_str(&self.structured_reference(
+                    self.table(word, place)?,
+                    brackets,
+                    place,
+                    keeps_tables,
+                )?);
                 after
             } else if length == 0 {
                 out.push(first);
@@ -215,7 +228,11 @@ impl WorkbookScope {
         }
         structured::replace(brackets.to_owned(), |reference| {
             let address = reference.address(table, cell.map(|at| at.row));
-            found = if keeps && *is_kept { Some(reference.to_qualified_string(&table.name, false)) } else { address };
+            found = if keeps && *is_kept {
+                Some(reference.to_qualified_string(&table.name, false))
+            } else {
+                address
+            };
             None
         });
         Some(out + &found?)

@@ -25,7 +25,9 @@ pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
         style.fill = fill.get_color().map(hex);
     }
     // White text would be invisible once its background pattern is dropped.
-    style.color.take_if(|color| color == "#ffffff" && style.fill.is_none() && has_unsupported_features(theirs));
+    style
+        .color
+        .take_if(|color| color == "#ffffff" && style.fill.is_none() && has_unsupported_features(theirs));
     if let Some(alignment) = &theirs.alignment {
         style.align = match alignment.horizontal {
             HorizontalAlignment::Left => Some(Align::Left),

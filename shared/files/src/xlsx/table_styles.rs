@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::style::{Border, Borders};
-use rustidocs_sheet::{CellRange, Position, Style, SheetTable};
+use rustidocs_sheet::{CellRange, Position, SheetTable, Style};
 
 use super::rules;
 use super::theme::Theme;

@@ -3,7 +3,7 @@
 use rust_xlsxwriter::{TableColumn, TableStyle, Worksheet};
 use rustidocs_sheet::data::names::is_valid_name;
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
-use rustidocs_sheet::{Style, SheetTable};
+use rustidocs_sheet::{SheetTable, Style};
 use shared::limits::{SHEET_CELLS_MAX, TABLE_COLS_MAX, TABLES_MAX};
 
 use super::address::corners;

@@ -3,7 +3,7 @@
 use rust_xlsxwriter::{DataValidation, DataValidationErrorStyle, Formula, Worksheet};
 use rustidocs_sheet::data::validation::ValidationSource;
 use rustidocs_sheet::exchange::imported_workbook::ImportedValidation;
-use rustidocs_sheet::formula::{to_absolute, shift};
+use rustidocs_sheet::formula::{shift, to_absolute};
 
 use super::address::{corners, ranges};
 use crate::FileError;
@@ -47,7 +47,8 @@ fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
             let cells = super::formula::to_input_syntax(formula)?;
             // Without `$`, each cell would get different items.
             let is_same = shift(&cells, 1, 1) == shift(&cells, 0, 0);
-            (is_same || matches!(&ranges[..], [one] if one.cells() == 1)).then_some(ValidationSource::Cells(cells))?
+            (is_same || matches!(&ranges[..], [one] if one.cells() == 1))
+                .then_some(ValidationSource::Cells(cells))?
         }
     };
     let strict = flag(&theirs.start, "showErrorMessage")
@@ -68,7 +69,9 @@ fn write_list(out: &mut Worksheet, list: &ImportedValidation, later: &[ImportedV
         ValidationSource::Words(words) if words.is_empty() => return Some(()),
         ValidationSource::Words(words) => DataValidation::new().allow_list_strings(words).ok()?,
         ValidationSource::Cells(cells) if is_two_dimensional(cells) => return None,
-        ValidationSource::Cells(cells) => DataValidation::new().allow_list_formula(Formula::new(to_absolute(cells).ok()?)),
+        ValidationSource::Cells(cells) => {
+            DataValidation::new().allow_list_formula(Formula::new(to_absolute(cells).ok()?))
+        }
     };
     let theirs = if list.strict { theirs } else { theirs.set_error_style(DataValidationErrorStyle::Warning) };
     // In xlsx, a cell can have only one list.

@@ -11,15 +11,15 @@ use rustidocs_sheet::exchange::imported_workbook::{
 };
 use rustidocs_sheet::formula::convert::push_sheet_name;
 use rustidocs_sheet::formula::structured;
-use rustidocs_sheet::{Axis, CellRange, Position, Sheet, SheetId, CellInput, Workbook};
+use rustidocs_sheet::{Axis, CellInput, CellRange, Position, Sheet, SheetId, Workbook};
 use shared::limits::SHEET_CELLS_MAX;
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
 use super::address::corners;
 use super::{
-    DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, drawings, filters, formula, validations, styles, rules, settings,
-    tables,
+    DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, drawings, filters, formula, rules, settings, styles,
+    tables, validations,
 };
 use crate::FileError;
 use crate::losses::{Losses, Lost};
@@ -374,7 +374,9 @@ impl Writer<'_> {
                 out.write_number_with_format(row, col, *number, format)?
             }
             (CellInput::Bool(value), None) => out.write_boolean(row, col, *value)?,
-            (CellInput::Bool(value), Some(format)) => out.write_boolean_with_format(row, col, *value, format)?,
+            (CellInput::Bool(value), Some(format)) => {
+                out.write_boolean_with_format(row, col, *value, format)?
+            }
             (CellInput::Text(text) | CellInput::Formula(text), format) => {
                 let kept = truncate_utf16(text, TEXT_UNITS_MAX);
                 self.losses.add(Lost::LongTexts, usize::from(kept.len() < text.len()));
@@ -413,7 +415,10 @@ fn first_cell(range: &CellRange) -> Position {
 }
 
 /// Replaces a string in every part of a finished file whose path starts with `parts`.
-pub(crate) fn replace_in_parts(file: &[u8], (parts, old, new): (&str, &str, &str)) -> Result<Vec<u8>, FileError> {
+pub(crate) fn replace_in_parts(
+    file: &[u8],
+    (parts, old, new): (&str, &str, &str),
+) -> Result<Vec<u8>, FileError> {
     let mut from = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
     let mut to = ZipWriter::new(Cursor::new(Vec::with_capacity(file.len())));
     for at in 0..from.len() {

@@ -10,10 +10,10 @@ mod tables;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-pub use state::TableRepairState;
 use rustidocs_document::TextDocument;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::text::{Delta, TextChange, VisibleText};
+pub use state::TableRepairState;
 
 use crate::dialect::URL_BYTES_MAX;
 use crate::formats::line_marker;
@@ -78,10 +78,11 @@ pub fn repair(
             repair.first_number(&Line::from_document(text, number - 1), &line);
         }
         if number + 1 < text.lines() {
-            repair.swallowed_item(&line, &Line::of(text, number + 1));
+            repair.swallowed_item(&line, &Line::from_document(text, number + 1));
         }
-        let is_row_above =
-            |distance| number.checked_sub(distance).is_some_and(|it| is_row(&Line::from_document(text, it).text));
+        let is_row_above = |distance| {
+            number.checked_sub(distance).is_some_and(|it| is_row(&Line::from_document(text, it).text))
+        };
         if is_delimiter_row(&line.text) && is_row_above(1) && !is_row_above(2) {
             repair.alignments(&line);
         }
@@ -237,9 +238,9 @@ impl Repair<'_> {
     /// Ends our text with a blank line if another user's block has turned it into a paragraph above a list.
     /// Only an item numbered 1 can interrupt a paragraph.
     fn swallowed_item(&mut self, line: &Line, below: &Line) {
-        if !["", "1"].contains(&Prefix::of(&below.text).digits())
+        if !["", "1"].contains(&Prefix::parse(&below.text).digits())
             && !line.text.trim().is_empty()
-            && line_mark(&line.text, 0..line.text.len()).is_empty()
+            && line_marker(&line.text, 0..line.text.len()).is_empty()
             && self.collides(line.start, false)
             && self.is_own(line.start)
         {
@@ -253,7 +254,8 @@ impl Repair<'_> {
         let Some(rest) = line.text[prefix.len()..].strip_prefix('[').filter(|_| prefix.is_item()) else {
             return;
         };
-        let (start, count) = (line.start + prefix.len() + 1, leading_run_len(rest, " xX").min(DELIMITERS_MAX));
+        let (start, count) =
+            (line.start + prefix.len() + 1, leading_run_len(rest, " xX").min(DELIMITERS_MAX));
         if rest[count..].starts_with("] ") && (start + 1..start + count).any(|at| self.collides(at, true)) {
             self.delete(start + 1..start + count);
         }
@@ -263,8 +265,9 @@ impl Repair<'_> {
     fn stranded_check_marks(&mut self) {
         for [left, right] in self.changes.array_windows() {
             let (between, line) = (left.inserted.end..right.inserted.start, left.deleted.rsplit('\n').next());
-            let was_task =
-                line.is_some_and(|line| Prefix::parse(line).is_item() && &line[Prefix::parse(line).len()..] == "[");
+            let was_task = line.is_some_and(|line| {
+                Prefix::parse(line).is_item() && &line[Prefix::parse(line).len()..] == "["
+            });
             if was_task
                 && ["x", " "].contains(&&*self.document.visible().slice(between.clone()))
                 && right.deleted.starts_with("] ")

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use super::{in_web_app, run, render_preview};
-use crate::{SpanKind, Selection, spans};
+use super::{in_web_app, render_preview, run};
+use crate::{Selection, SpanKind, spans};
 
 /// The example files and their example counts.
 const SUITES: [(&str, usize); 4] =

@@ -87,7 +87,11 @@ impl Capabilities {
         let [info, waitaof, fsync] = [info, waitaof, fsync].map(|command| query(core, primary, command));
         let (info, waitaof, fsync) = tokio::try_join!(biased; info, waitaof, fsync)?;
         let waitaof = waitaof.elements().and_then(<[Value]>::first).is_some_and(|known| !known.is_null());
-        Ok(Capabilities::read(Info::from_reply(&info), waitaof, fsync.field("appendfsync").and_then(Value::as_str)))
+        Ok(Capabilities::read(
+            Info::from_reply(&info),
+            waitaof,
+            fsync.field("appendfsync").and_then(Value::as_str),
+        ))
     }
 
     fn read(info: Option<Info<'_>>, waitaof: bool, append_fsync: Option<&str>) -> Capabilities {
@@ -190,8 +194,8 @@ mod tests {
 
     #[test]
     fn valkey_guarantees_disk_only_with_fsync_always() {
-        let disks =
-            [Some("always"), Some("everysec"), None].map(|it| server(ServerFlavor::Valkey, true, it).disk_guarantee());
+        let disks = [Some("always"), Some("everysec"), None]
+            .map(|it| server(ServerFlavor::Valkey, true, it).disk_guarantee());
         assert_eq!(disks, [DiskGuarantee::Before, DiskGuarantee::SoonAfter, DiskGuarantee::AsConfigured]);
         assert_eq!(server(ServerFlavor::Redis, true, None).disk_guarantee(), DiskGuarantee::Before);
     }
@@ -199,6 +203,9 @@ mod tests {
     #[test]
     fn only_our_node_guarantees_disk_with_fsync_off() {
         assert_eq!(server(ServerFlavor::Ours, true, Some("no")).unsafe_setting, None);
-        assert_eq!(server(ServerFlavor::Redis, true, Some("no")).unsafe_setting, Some(UnsafeSetting::NoFsync));
+        assert_eq!(
+            server(ServerFlavor::Redis, true, Some("no")).unsafe_setting,
+            Some(UnsafeSetting::NoFsync)
+        );
     }
 }

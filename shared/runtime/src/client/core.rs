@@ -280,7 +280,12 @@ impl Core {
 
     /// Requests a slot map refresh and backs off before the next attempt. Fails if the deadline would pass
     /// first.
-    async fn wait_before_retry(&self, why: &str, backoff: &mut Backoff, deadline: Instant) -> Result<(), ClientError> {
+    async fn wait_before_retry(
+        &self,
+        why: &str,
+        backoff: &mut Backoff,
+        deadline: Instant,
+    ) -> Result<(), ClientError> {
         self.topology.request_refresh();
         let again = Instant::now() + self.next_delay(backoff);
         if again >= deadline {
@@ -305,7 +310,11 @@ enum Outcome {
 }
 
 /// Interprets the replies to a payload.
-fn interpret_replies(mut values: Vec<Value>, shape: PayloadKind, node: &Address) -> Result<Outcome, ClientError> {
+fn interpret_replies(
+    mut values: Vec<Value>,
+    shape: PayloadKind,
+    node: &Address,
+) -> Result<Outcome, ClientError> {
     if shape != PayloadKind::Transaction {
         return Ok(match values.iter().find_map(Value::as_error) {
             Some(error) => Outcome::Refused(error.clone()),
@@ -360,8 +369,11 @@ mod tests {
             outcome_of(&["OK", "-ERR unknown command", "-EXECABORT no"]),
             Err(ClientError::Discarded(_))
         ));
-        let full =
-            outcome_of(&["OK", "QUEUED", "-EXECABORT Transaction discarded because of: MISCONF Errors writing"]);
+        let full = outcome_of(&[
+            "OK",
+            "QUEUED",
+            "-EXECABORT Transaction discarded because of: MISCONF Errors writing",
+        ]);
         assert!(matches!(full, Ok(Outcome::Refused(error)) if error.code() == "MISCONF"));
         let loading = outcome_of(&["-LOADING", "-LOADING", "-ERR EXEC without MULTI"]);
         assert!(matches!(loading, Ok(Outcome::Refused(error)) if error.code() == "LOADING"));

@@ -94,7 +94,10 @@ mod tests {
     fn durability_guarantee_displays_as_a_sentence() {
         let words = |disk, replica| DurabilityGuarantee { disk, replica, is_cluster: true }.to_string();
         assert_eq!(words(DiskGuarantee::Before, true), "on the primary's disk and on a replica");
-        assert_eq!(words(DiskGuarantee::Before, false), "on the primary's disk; not every shard has a replica");
+        assert_eq!(
+            words(DiskGuarantee::Before, false),
+            "on the primary's disk; not every shard has a replica"
+        );
         assert_eq!(
             words(DiskGuarantee::SoonAfter, true),
             "on a replica, and on the primary's disk shortly afterward (appendfsync everysec)"

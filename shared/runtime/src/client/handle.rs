@@ -9,7 +9,7 @@ use super::document::publisher::Publishers;
 use super::error::ClientError;
 use super::nodes::Lane;
 use super::slot_map::SlotMap;
-use super::subscription::{Hub, SubscriptionKind, Subscription};
+use super::subscription::{Hub, Subscription, SubscriptionKind};
 use super::topology;
 use super::watch::Watches;
 use crate::time::{Instant, sleep};

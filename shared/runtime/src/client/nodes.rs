@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use super::address::Address;
 use super::backoff::Backoff;
 use super::config::ClientConfig;
-use super::connection::{NodeLink, NodeConnector};
+use super::connection::{NodeConnector, NodeLink};
 use super::slot_map::SlotMap;
 
 /// A connection to a node, identified by purpose.

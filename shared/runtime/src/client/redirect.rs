@@ -63,12 +63,18 @@ mod tests {
         let asked = Address::new("10.0.0.1", 7_000);
         let of = |text: &str| RetryDecision::classify(&ServerError::new(text.as_bytes()), &asked);
         let slot = Slot::new(3_999).unwrap();
-        assert_eq!(of("MOVED 3999 10.0.0.2:7001"), RetryDecision::Moved(slot, Address::new("10.0.0.2", 7_001)));
+        assert_eq!(
+            of("MOVED 3999 10.0.0.2:7001"),
+            RetryDecision::Moved(slot, Address::new("10.0.0.2", 7_001))
+        );
         assert_eq!(of("MOVED 3999 :7001"), RetryDecision::Moved(slot, Address::new("10.0.0.1", 7_001)));
         assert_eq!(of("ASK 3999 10.0.0.2:7001"), RetryDecision::Ask(Address::new("10.0.0.2", 7_001)));
         assert_eq!(of("TRYAGAIN Multiple keys request during rehashing of slot"), RetryDecision::Later);
         assert_eq!(of("CLUSTERDOWN The cluster is down"), RetryDecision::Later);
-        assert_eq!(of("MISCONF Errors writing to the AOF file: No space left on device"), RetryDecision::Later);
+        assert_eq!(
+            of("MISCONF Errors writing to the AOF file: No space left on device"),
+            RetryDecision::Later
+        );
         assert_eq!(of("READONLY You can't write against a read only replica."), RetryDecision::NotPrimary);
         for text in ["WRONGTYPE no", "MOVED", "MOVED x y", "MOVED 99999 h:1", "ASK 1 nowhere"] {
             assert_eq!(of(text), RetryDecision::Final, "{text}");

@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 use super::address::Address;
 use super::command::{Command, Route};
 use super::connection::Failure;
-use super::core::{Core, RecordingLane, Payload};
+use super::core::{Core, Payload, RecordingLane};
 use super::error::ClientError;
 use super::handle::Client;
 use super::nodes::Lane;
@@ -63,8 +63,10 @@ impl Client {
         let lane = Lane::Watch(number as u8);
         // A canceled earlier transaction may have left its watch behind. `UNWATCH` clears it.
         let series = [vec![Command::new("UNWATCH"), watch], reads].concat();
-        let read =
-            self.core().deliver(&Payload::read_batch(Route::Slot(slot), &series), &RecordingLane(lane)).await?;
+        let read = self
+            .core()
+            .deliver(&Payload::read_batch(Route::Slot(slot), &series), &RecordingLane(lane))
+            .await?;
         let Some(commands) = decide(read.values.get(2..).unwrap_or_default()) else {
             return Ok(WatchOutcome::NotWanted);
         };

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use super::super::tcp::{self, ToSocketAddrs};
 use super::super::tls::{TlsSession, TlsStream};
-use super::{Transport, TcpStream};
+use super::{TcpStream, Transport};
 
 /// Accepts connections, which start out unencrypted.
 pub struct TcpListener(tcp::TcpListener);
@@ -86,7 +86,9 @@ impl DetachedStream {
         let socket = self.socket.attach()?;
         Ok(TcpStream(match self.session {
             None => Transport::Plain(socket),
-            Some(session) => Transport::Encrypted(Box::new(Mutex::new(TlsStream::from_parts(socket, *session)))),
+            Some(session) => {
+                Transport::Encrypted(Box::new(Mutex::new(TlsStream::from_parts(socket, *session))))
+            }
         }))
     }
 }

@@ -98,7 +98,9 @@ impl TcpStream {
         begin: impl FnOnce(tcp::TcpStream) -> io::Result<TlsStream<tcp::TcpStream>>,
     ) -> io::Result<TcpStream> {
         match self.0 {
-            Transport::Plain(stream) => Ok(TcpStream(Transport::Encrypted(Box::new(Mutex::new(begin(stream)?))))),
+            Transport::Plain(stream) => {
+                Ok(TcpStream(Transport::Encrypted(Box::new(Mutex::new(begin(stream)?)))))
+            }
             Transport::Encrypted(_) => Err(io::Error::other("the connection is already encrypted")),
         }
     }

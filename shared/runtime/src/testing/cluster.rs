@@ -1,8 +1,8 @@
 //! A cluster of real servers: redis-server or our nodes. Both are formed with the same commands.
 
 use super::certificates::Certificates;
+use super::node::{ServerBinary, TLS_PORT, TestNode};
 use super::test_dir::TestDir;
-use super::node::{TestNode, ServerBinary, TLS_PORT};
 use super::wire::BlockingConnection;
 use super::{binary, wait};
 use shared::limits::SLOTS;
@@ -53,7 +53,8 @@ impl Cluster {
     /// Starts a cluster of our nodes with TLS available on all connections and always used between nodes.
     /// Clients need a certificate from the CA.
     pub fn encrypted(primaries: usize, replicas_each: usize, certificates: &Certificates) -> Cluster {
-        let ([certificate, key], authority) = (certificates.issue_without_host("node"), certificates.authority());
+        let ([certificate, key], authority) =
+            (certificates.issue_without_host("node"), certificates.authority());
         let ports = ["--appendonly", "yes", "--tls-port", TLS_PORT];
         let ways = ["--tls-cluster", "yes", "--tls-replication", "yes"];
         let files =

@@ -9,7 +9,7 @@ use std::process::Command;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{Process, TestDir, BlockingConnection, binary, wait};
+use super::{BlockingConnection, Process, TestDir, binary, wait};
 
 /// Port of the first node on each machine. Additional nodes use the following ports.
 const FIRST_PORT: u16 = 7000;
@@ -244,7 +244,9 @@ impl MultiHostCluster {
         let places = [(0, 0), (1, 0), (2, 0), (2, 1), (0, 1), (1, 1)];
         let nodes: Vec<RemoteServer> = places
             .iter()
-            .map(|(machine, number)| RemoteServer::node(&machines, *machine, *number, folder.path(), timeout_ms))
+            .map(|(machine, number)| {
+                RemoteServer::node(&machines, *machine, *number, folder.path(), timeout_ms)
+            })
             .collect();
         let spread = MultiHostCluster { nodes, machines, folder };
         spread.form();
@@ -287,7 +289,8 @@ impl MultiHostCluster {
     /// A token that grants access to all documents on all services.
     pub fn token(&self) -> String {
         let words = ["token", "--everything", "--role", "write", "--secret-file", &self.secret_file()];
-        let output = Command::new(binary::workspace_binary(binary::SERVER)).args(words).output().expect("a token");
+        let output =
+            Command::new(binary::workspace_binary(binary::SERVER)).args(words).output().expect("a token");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }

@@ -34,28 +34,28 @@ pub mod binary;
 pub mod certificates;
 pub mod cluster;
 pub mod curl;
-pub mod test_dir;
 pub mod guide;
-pub mod resp_properties;
 pub mod machines;
 pub mod node;
 pub mod npm;
 pub mod office;
 pub mod ports;
 pub mod process;
+pub mod resp_properties;
 pub mod script;
 pub mod service;
+pub mod test_dir;
 pub mod transcript;
 pub mod wait;
 pub mod wire;
 
 pub use certificates::Certificates;
 pub use cluster::Cluster;
-pub use test_dir::TestDir;
 pub use node::TestNode;
 pub use process::Process;
 pub use script::Script;
 pub use service::Service;
+pub use test_dir::TestDir;
 pub use wire::BlockingConnection;
 
 /// Selects the workload for a long or randomized test: small by default, large in a deep run (`cargo xtask

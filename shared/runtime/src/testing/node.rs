@@ -90,7 +90,9 @@ impl TestNode {
 
     fn spawn(&mut self) {
         let program = match self.program {
-            ServerBinary::Redis => binary::other_server().unwrap_or_else(|| binary::installed("redis-server")),
+            ServerBinary::Redis => {
+                binary::other_server().unwrap_or_else(|| binary::installed("redis-server"))
+            }
             ServerBinary::Ours => binary::workspace_binary(binary::NODE),
         };
         let mut args = vec![

@@ -33,7 +33,8 @@ pub fn consecutive_free_ports(count: u16) -> u16 {
     let mut rng = Rng::from_system();
     for _ in 0..1_000 {
         let first = (FIRST + rng.below(LAST - FIRST)) as u16;
-        let locks: Option<Vec<File>> = (first..first + count).map(|port| try_reserve(&folder, port)).collect();
+        let locks: Option<Vec<File>> =
+            (first..first + count).map(|port| try_reserve(&folder, port)).collect();
         if let Some(locks) = locks {
             TAKEN.lock().extend(locks);
             return first;

@@ -54,7 +54,8 @@ impl Service {
         let mut args = vec!["--listen".to_owned(), self.address()];
         args.extend(self.documents.iter().cloned());
         args.extend(self.options.iter().cloned());
-        let mut process = Process::spawn_without_sigxfsz(&binary::workspace_binary(binary::SERVER), &args, &self.log);
+        let mut process =
+            Process::spawn_without_sigxfsz(&binary::workspace_binary(binary::SERVER), &args, &self.log);
         process.wait_ready(|| self.get("/healthz").is_some_and(|answer| answer.starts_with("HTTP/1.1 200")));
         self.process = Some(process);
     }

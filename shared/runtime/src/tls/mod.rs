@@ -6,10 +6,10 @@
 //! - [`pem`]: PEM files. [`TrustError`]: why a server is not trusted.
 //! - `stream`: a TLS session over a socket. `session`: the session itself, without I/O.
 
-mod trust_error;
 pub mod pem;
 mod session;
 mod stream;
+mod trust_error;
 
 use std::net::IpAddr;
 use std::str::FromStr;
@@ -28,11 +28,11 @@ use rustls::{
 };
 use tokio::io::{AsyncRead, AsyncWrite};
 
-pub use self::trust_error::TrustError;
 use self::pem::{Authorities, BadPem, Identity};
-pub(super) use self::session::TlsSession;
 use self::session::TlsEndpoint;
+pub(super) use self::session::TlsSession;
 pub(super) use self::stream::TlsStream;
+pub use self::trust_error::TrustError;
 
 /// The TLS versions a server supports: `TLSv1.2` and `TLSv1.3`.
 #[derive(Debug, Clone)]

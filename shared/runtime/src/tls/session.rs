@@ -117,7 +117,12 @@ impl TlsSession {
     }
 
     /// Processes records and returns the number of bytes that can be discarded.
-    fn process(&mut self, records: &mut [u8], reader: PlaintextSink<'_>, data: Outgoing<'_>) -> io::Result<usize> {
+    fn process(
+        &mut self,
+        records: &mut [u8],
+        reader: PlaintextSink<'_>,
+        data: Outgoing<'_>,
+    ) -> io::Result<usize> {
         if self.has_failed {
             return Err(io::ErrorKind::BrokenPipe.into());
         }

@@ -11,7 +11,7 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
-use super::session::{PlaintextSink, TlsSession, TlsEndpoint};
+use super::session::{PlaintextSink, TlsEndpoint, TlsSession};
 
 /// Maximum record payload in bytes (RFC 8446, 5.1).
 const RECORD_BYTES: usize = 16 * 1024;
@@ -76,7 +76,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
     }
 
     /// Reads data and returns its length. Zero means end of stream.
-    pub(crate) fn poll_read(&mut self, cx: &mut Context<'_>, reader: PlaintextSink<'_>) -> Poll<io::Result<usize>> {
+    pub(crate) fn poll_read(
+        &mut self,
+        cx: &mut Context<'_>,
+        reader: PlaintextSink<'_>,
+    ) -> Poll<io::Result<usize>> {
         if self.broken.is_none() {
             ready!(self.poll_handshake(cx))?;
         }

@@ -2,12 +2,12 @@
 
 use futures_util::future::join_all;
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use rustidocs_runtime::testing::{Cluster, TestNode, TestDir, binary};
+use rustidocs_runtime::testing::{Cluster, TestDir, TestNode, binary};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::Value;
 
 use crate::proxy::Proxy;
-use crate::support::{client, standalone_client, config, run};
+use crate::support::{client, config, run, standalone_client};
 
 fn get(key: &str) -> Command {
     Command::new("GET").key(key)
@@ -251,7 +251,8 @@ fn unreachable_cluster_fails_within_the_deadline() {
 #[test]
 fn falls_back_to_resp2_when_resp3_is_unsupported() {
     let folder = TestDir::new("alone");
-    let node = TestNode::redis(folder.path(), &["--rename-command", "HELLO", "HALLO", "--requirepass", "secret"]);
+    let node =
+        TestNode::redis(folder.path(), &["--rename-command", "HELLO", "HALLO", "--requirepass", "secret"]);
     run(async {
         let client = Client::connect_url(&format!("redis://:secret@{}", node.address())).await.unwrap();
         client.call(Command::new("HSET").key("h").arg("a").arg("1").arg("b").arg("2")).await.unwrap();
@@ -260,7 +261,10 @@ fn falls_back_to_resp2_when_resp3_is_unsupported() {
         assert_eq!(all.field("b").and_then(Value::as_int), Some(2));
         let mut subscription = client.subscribe("c").await.unwrap();
         client.call(Command::new("PUBLISH").arg("c").arg("x")).await.unwrap();
-        assert!(matches!(subscription.next().await, Some(rustidocs_runtime::client::SubscriptionEvent::Message { .. })));
+        assert!(matches!(
+            subscription.next().await,
+            Some(rustidocs_runtime::client::SubscriptionEvent::Message { .. })
+        ));
         let refused = Client::connect_url(&format!("redis://:wrong@{}", node.address())).await;
         assert!(matches!(refused, Err(ClientError::Auth { .. })), "{refused:?}");
     });
@@ -319,7 +323,10 @@ fn calls_and_subscriptions_follow_a_failover() {
             );
         }
         client.call(Command::new("SPUBLISH").key("doc:{notes}").arg("x")).await.unwrap();
-        assert!(matches!(subscription.next().await, Some(rustidocs_runtime::client::SubscriptionEvent::Message { .. })));
+        assert!(matches!(
+            subscription.next().await,
+            Some(rustidocs_runtime::client::SubscriptionEvent::Message { .. })
+        ));
     });
 }
 

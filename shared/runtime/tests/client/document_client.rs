@@ -5,13 +5,13 @@ use futures_util::stream::FuturesUnordered;
 use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
 use rustidocs_runtime::client::{Client, Command, SubscriptionEvent};
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Cluster, TestNode, TestDir};
+use rustidocs_runtime::testing::{Cluster, TestDir, TestNode};
 use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::limits::LOG_PAGE_ENTRIES;
 use shared::names::DocumentId;
 use shared::protocol::Message;
 
-use crate::support::{client, standalone_client, run};
+use crate::support::{client, run, standalone_client};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 

@@ -8,7 +8,7 @@ use rustidocs_runtime::net::{Interest, TcpListener, TcpStream};
 use rustidocs_runtime::nonblocking;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Certificates, TestNode, TestDir, ports};
+use rustidocs_runtime::testing::{Certificates, TestDir, TestNode, ports};
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_runtime::tls::pem::{Authorities, Identity};
 use rustidocs_runtime::tls::{ClientCertificates, ClientTls, HostnameVerification, ServerTls, Versions};
@@ -133,8 +133,11 @@ fn client_works_with_third_party_servers_and_ours() {
     for program in [ServerBinary::Redis, ServerBinary::Ours] {
         let port = ports::free_port().to_string();
         let tls = ["--tls-port", &port, "--tls-cert-file", &certificate, "--tls-key-file", &key];
-        let _node =
-            TestNode::start_in(program, folder.path(), &[&tls[..], &["--tls-ca-cert-file", &authority]].concat());
+        let _node = TestNode::start_in(
+            program,
+            folder.path(),
+            &[&tls[..], &["--tls-ca-cert-file", &authority]].concat(),
+        );
         let url = format!("rediss://127.0.0.1:{port}?ssl_ca_certs={authority}");
         let with_certificate = format!("{url}&ssl_certfile={certificate}&ssl_keyfile={key}");
         run(async {

@@ -6,11 +6,11 @@ use futures_util::stream::FuturesUnordered;
 use rustidocs_runtime::client::document::{DocumentClient, LogId};
 use rustidocs_runtime::client::{Command, SubscriptionEvent};
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Cluster, TestNode, TestDir};
+use rustidocs_runtime::testing::{Cluster, TestDir, TestNode};
 use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::names::DocumentId;
 
-use crate::support::{client, standalone_client, run};
+use crate::support::{client, run, standalone_client};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -169,8 +169,14 @@ fn edits_are_published_received_and_saved_and_survive_a_kill() {
         cluster.node_mut(owner).kill();
         cluster.node_mut(owner).start();
         cluster.wait_ok();
-        assert_eq!(timeout(TIMEOUT, opened.subscription.next()).await.unwrap(), Some(SubscriptionEvent::Lost));
-        assert_eq!(timeout(TIMEOUT, opened.subscription.next()).await.unwrap(), Some(SubscriptionEvent::Resumed));
+        assert_eq!(
+            timeout(TIMEOUT, opened.subscription.next()).await.unwrap(),
+            Some(SubscriptionEvent::Lost)
+        );
+        assert_eq!(
+            timeout(TIMEOUT, opened.subscription.next()).await.unwrap(),
+            Some(SubscriptionEvent::Resumed)
+        );
         assert_eq!(opened.document_client.read_log_since(LogId::START).await.unwrap().entries.len(), 500);
         document_client.publish(&b"after"[..]).await.unwrap();
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
@@ -182,8 +188,11 @@ fn edits_are_published_received_and_saved_and_survive_a_kill() {
 #[test]
 fn saved_does_not_wait_for_periodic_fsync() {
     let folder = TestDir::new("alone");
-    let node =
-        TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "yes", "--appendfsync", "everysec"]);
+    let node = TestNode::start_in(
+        ServerBinary::Ours,
+        folder.path(),
+        &["--appendonly", "yes", "--appendfsync", "everysec"],
+    );
     run(async {
         let client = standalone_client(&node).await;
         let document_client = DocumentClient::new(&client, &notes());

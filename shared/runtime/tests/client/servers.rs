@@ -1,7 +1,7 @@
 //! Checks that the servers started by the `rustidocs_runtime::testing` helpers actually work.
 
 use rustidocs_runtime::testing::node::ServerBinary;
-use rustidocs_runtime::testing::{Cluster, TestNode, TestDir};
+use rustidocs_runtime::testing::{Cluster, TestDir, TestNode};
 
 #[test]
 fn redis_cluster_of_three_primaries_survives_a_kill() {

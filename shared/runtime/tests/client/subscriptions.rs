@@ -1,11 +1,11 @@
 //! Tests that subscriptions survive connection, node and slot changes, and report possible message loss.
 
-use rustidocs_runtime::client::{Client, ClientError, Command, SubscriptionEvent, Subscription};
-use rustidocs_runtime::testing::{Cluster, TestNode, TestDir};
+use rustidocs_runtime::client::{Client, ClientError, Command, Subscription, SubscriptionEvent};
+use rustidocs_runtime::testing::{Cluster, TestDir, TestNode};
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::resp::Value;
 
-use crate::support::{client, standalone_client, run};
+use crate::support::{client, run, standalone_client};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -42,7 +42,9 @@ fn sharded_plain_and_pattern_subscriptions_receive_messages() {
         }
         client.call(Command::new("PUBLISH").arg("docs:control").arg("hello")).await.unwrap();
         assert_eq!(next_payload(&mut plain).await, "hello");
-        let SubscriptionEvent::Message { channel, payload } = next(&mut pattern).await else { panic!("a message") };
+        let SubscriptionEvent::Message { channel, payload } = next(&mut pattern).await else {
+            panic!("a message")
+        };
         assert_eq!((&channel[..], &payload[..]), (&b"docs:control"[..], &b"hello"[..]));
         assert_eq!((sharded.try_next(), plain.try_next()), (None, None));
     });
@@ -151,7 +153,10 @@ fn slow_reader_is_notified_of_lost_messages() {
         for n in 0..shared::limits::SUBSCRIPTION_MESSAGES_MAX {
             assert_eq!(next_payload(&mut slow).await, n.to_string());
         }
-        assert_eq!((next(&mut slow).await, next(&mut slow).await), (SubscriptionEvent::Lost, SubscriptionEvent::Resumed));
+        assert_eq!(
+            (next(&mut slow).await, next(&mut slow).await),
+            (SubscriptionEvent::Lost, SubscriptionEvent::Resumed)
+        );
         client.call(Command::new("PUBLISH").arg("c").arg("after")).await.unwrap();
         assert_eq!(next_payload(&mut slow).await, "after");
     });

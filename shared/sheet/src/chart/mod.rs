@@ -307,7 +307,11 @@ impl Chart {
     }
 
     /// Reads a chart from its properties.
-    fn from_properties(id: &str, properties: &BTreeMap<String, Arc<str>>, sheet: &mut Sheet) -> Option<Chart> {
+    fn from_properties(
+        id: &str,
+        properties: &BTreeMap<String, Arc<str>>,
+        sheet: &mut Sheet,
+    ) -> Option<Chart> {
         let text = |name: &str| properties.get(name).map(|text| &**text);
         let kind = ChartKind::ALL
             .into_iter()

@@ -33,7 +33,8 @@ enum ContentKind {
 impl ChartSuggestion {
     /// Suggests a chart for the selected cells.
     pub(crate) fn for_selection(sheet: &Sheet, selected: CellRange) -> ChartSuggestion {
-        let range = if selected.cells() == 1 { table_around(sheet, selected) } else { used_range(sheet, selected) };
+        let range =
+            if selected.cells() == 1 { table_around(sheet, selected) } else { used_range(sheet, selected) };
         let content = |row, col| content_kind(sheet, row, col);
         let (many_rows, many_cols) = (range.rows() > 1, range.cols() > 1);
         let first_row = (range.first_col + usize::from(many_cols)..=range.last_col).take(SAMPLE);

@@ -24,14 +24,14 @@ pub(crate) use records::{Records, WriteTarget};
 pub use seen::SeenToken;
 use serde::{Deserialize, Serialize};
 pub(crate) use tears::Tears;
-pub(crate) use tracking::{ConflictTracker, WriteKind, SheetWrites};
+pub(crate) use tracking::{ConflictTracker, SheetWrites, WriteKind};
 use ts_rs::TS;
 use utoipa::ToSchema;
 use yrs::{Any, Map, MapRef, ReadTxn, TransactionMut};
 
 use crate::document::read;
 use crate::{
-    Axis, Cell, Dimension, DimensionKey, SheetEdit, EditError, Locale, Position, SheetDocument, formula, key,
+    Axis, Cell, Dimension, DimensionKey, EditError, Locale, Position, SheetDocument, SheetEdit, formula, key,
 };
 
 /// The maximum number of conflicts that are listed, or resolved, at a time.
@@ -133,7 +133,10 @@ impl SheetDocument {
         let (mut resolved, mut restored, mut cells) = (Vec::new(), Vec::new(), BTreeSet::new());
         let (tears, values): (Vec<_>, Vec<_>) = ids.iter().partition(|id| self.tears.get(id).is_some());
         let kept = Vec::from_iter(
-            tears.iter().filter(|_| keep == ConflictSide::Current).flat_map(|id| self.tears.ids_grouped_under(id)),
+            tears
+                .iter()
+                .filter(|_| keep == ConflictSide::Current)
+                .flat_map(|id| self.tears.ids_grouped_under(id)),
         );
         resolved.extend(kept.iter().map(String::as_str));
         for id in values {

@@ -207,7 +207,11 @@ impl Records {
     }
 
     /// Returns the targets of a sheet's records in order, beginning with `first`.
-    pub(super) fn targets_from(&self, sheet: &SheetId, first: WriteTarget) -> impl Iterator<Item = &WriteTarget> {
+    pub(super) fn targets_from(
+        &self,
+        sheet: &SheetId,
+        first: WriteTarget,
+    ) -> impl Iterator<Item = &WriteTarget> {
         let records = self.values.range(RecordKey::range_for_target(sheet, &first).into_inner().0..);
         records.map_while(move |(record, _)| (record.sheet == *sheet).then_some(&record.target))
     }
@@ -370,7 +374,10 @@ impl RecordKey {
     }
 
     /// Returns the range that contains all records of a target.
-    pub(super) fn range_for_target(sheet: &SheetId, target: &WriteTarget) -> std::ops::RangeInclusive<RecordKey> {
+    pub(super) fn range_for_target(
+        sheet: &SheetId,
+        target: &WriteTarget,
+    ) -> std::ops::RangeInclusive<RecordKey> {
         let end = |limit| RecordKey {
             sheet: sheet.clone(),
             target: target.clone(),

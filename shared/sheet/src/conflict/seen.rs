@@ -54,7 +54,9 @@ mod tests {
     #[test]
     fn includes_earlier_writes_but_not_later_ones() {
         for replicas in [3, 40] {
-            let seen = SeenToken::from(String::from(SeenToken::from_latest(&(1..=replicas).map(|it| (it, it)).collect())));
+            let seen = SeenToken::from(String::from(SeenToken::from_latest(
+                &(1..=replicas).map(|it| (it, it)).collect(),
+            )));
             for client in 1..=replicas {
                 assert!(seen.includes(BatchId { time: client, client }));
                 assert!(!seen.includes(BatchId { time: replicas + 1, client }));

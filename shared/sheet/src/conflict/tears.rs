@@ -17,8 +17,8 @@ use crate::formula::stored::{StoredToken, tokenize};
 use crate::grid::anchor;
 use crate::grid::move_log::{MOVE, Move, MoveLog};
 use crate::{
-    Axis, Cell, CellKey, CellRange, WorkbookChange, DimensionKey, SheetEdit, EditError, Position, Sheet, SheetDocument,
-    SheetId, Workbook,
+    Axis, Cell, CellKey, CellRange, DimensionKey, EditError, Position, Sheet, SheetDocument, SheetEdit,
+    SheetId, Workbook, WorkbookChange,
 };
 
 /// Prefix of a tear's id. Confirmed ids are keys in the root `resolvedConflicts`.
@@ -338,7 +338,8 @@ impl StoredRange<'_> {
 
     /// Returns the endpoint slots, unless it spans one row or column or the entire axis.
     fn slots(&self, axis: Axis) -> Option<[DimensionKey; 2]> {
-        let [one, other] = self.anchors(axis)?.map(|id| self.sheet.dimension(axis).key_for_id(anchor::base_anchor(id)));
+        let [one, other] =
+            self.anchors(axis)?.map(|id| self.sheet.dimension(axis).key_for_id(anchor::base_anchor(id)));
         Some([one?, other?]).filter(|_| one != other)
     }
 
@@ -357,8 +358,10 @@ impl StoredRange<'_> {
             .try_fold(CellRange::default(), |range, axis| Some(range.with_span(axis, self.span(axis)?)))?;
         let meant = ends.and_then(|ends| {
             let ends = lines.follow_moves(ends, |_, later| later.time > moved.time && !later.is_undone);
-            let [first, last] =
-                lines.extend_to_marks(ends.map(|slot| lines.arrangement().rows.row(slot)), self.anchors(axis)?[1])?;
+            let [first, last] = lines.extend_to_marks(
+                ends.map(|slot| lines.arrangement().rows.row(slot)),
+                self.anchors(axis)?[1],
+            )?;
             Some(current.with_span(axis, lines.span(first, last)?))
         });
         let formula = match self.home {
@@ -395,7 +398,10 @@ fn hide_later_moves(tears: &mut BTreeMap<String, Option<Tear>>) {
 
 /// Returns true if a change may affect anything but the cells that it lists.
 fn is_structural(change: &WorkbookChange) -> bool {
-    !matches!(change, WorkbookChange::Cells(..) | WorkbookChange::Styles(_, Some(_)) | WorkbookChange::Conflicts)
+    !matches!(
+        change,
+        WorkbookChange::Cells(..) | WorkbookChange::Styles(_, Some(_)) | WorkbookChange::Conflicts
+    )
 }
 
 fn id_prefix(key: &str) -> String {

@@ -7,7 +7,7 @@ use yrs::{Any, Map, ReadTxn};
 
 use super::SeenToken;
 use super::records::{BatchId, RecordKey, SMALL_EDIT_CELLS, WriteTarget, as_rewrite, as_text};
-use crate::{AuthorId, Cell, CellKey, WorkbookChange, SheetEdit, Sheet, SheetDocument, SheetId, formula};
+use crate::{AuthorId, Cell, CellKey, Sheet, SheetDocument, SheetEdit, SheetId, WorkbookChange, formula};
 
 /// The number of writer switches that a replica remembers. Older writes are treated as another user's.
 const TURNS_MAX: usize = 4_096;
@@ -109,9 +109,18 @@ impl SheetDocument {
 
     /// Attributes an unseen value to the writer, who entered the same value. This happens when a browser
     /// retries a command after reconnecting.
-    pub(crate) fn adopt(&mut self, edit: &mut SheetEdit, sheet: SheetId, cell: WriteTarget) -> Result<(), EnginePanic> {
+    pub(crate) fn adopt(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: SheetId,
+        cell: WriteTarget,
+    ) -> Result<(), EnginePanic> {
         if self.records.for_target(&sheet, &cell).any(|(record, _)| !self.tracker.has_seen(record.batch)) {
-            edit.updates.extend(self.record(&[SheetWrites { sheet, targets: vec![cell], is_sorted: false }])?);
+            edit.updates.extend(self.record(&[SheetWrites {
+                sheet,
+                targets: vec![cell],
+                is_sorted: false,
+            }])?);
             edit.changes.extend(self.sync_after_transaction()?);
         }
         Ok(())
@@ -168,7 +177,8 @@ impl SheetDocument {
                 Some(_) if is_rewrite || self.records.is_being_resolved(record) => false,
                 Some(_) => **old == value || self.may_discard(record),
             };
-            let (old, rivals): (Vec<_>, Vec<_>) = self.records.for_target(sheet, target).partition(is_replaced);
+            let (old, rivals): (Vec<_>, Vec<_>) =
+                self.records.for_target(sheet, target).partition(is_replaced);
             replaced.extend(old.into_iter().map(|(record, _)| record.clone()));
             let record = match value {
                 Any::Null if !target.is_cell() => continue,
@@ -182,7 +192,9 @@ impl SheetDocument {
                 }
                 formula if is_rewrite => {
                     let visible = rivals.iter().filter(|(record, _)| !self.tracker.is_open(record));
-                    Any::Array([formula, BatchId::encode_list(visible.map(|(record, _)| record.batch))].into())
+                    Any::Array(
+                        [formula, BatchId::encode_list(visible.map(|(record, _)| record.batch))].into(),
+                    )
                 }
                 _ if !is_recorded && rivals.is_empty() => continue,
                 // This competes with concurrent values, but cannot itself be lost.
@@ -200,11 +212,16 @@ impl SheetDocument {
     }
 
     /// Returns, for each deletion among `targets`, the batches whose values the writer may discard.
-    fn discardable_batches(&self, sheet: &SheetId, targets: &[WriteTarget]) -> BTreeMap<WriteTarget, BTreeSet<BatchId>> {
+    fn discardable_batches(
+        &self,
+        sheet: &SheetId,
+        targets: &[WriteTarget],
+    ) -> BTreeMap<WriteTarget, BTreeSet<BatchId>> {
         let mut deleted = BTreeMap::<_, BTreeSet<_>>::new();
         for cell in BTreeSet::from_iter(self.affected_cells(sheet, targets)) {
             for deletion in self.enclosing_deletions(sheet, &cell) {
-                let known = self.records.for_target(sheet, &cell).filter(|(record, _)| self.may_discard(record));
+                let known =
+                    self.records.for_target(sheet, &cell).filter(|(record, _)| self.may_discard(record));
                 deleted.entry(deletion).or_default().extend(known.map(|(record, _)| record.batch));
             }
         }
@@ -261,8 +278,8 @@ impl SheetDocument {
             }
         }
         // Values are listed in the number format of their cells.
-        let mut has_changed =
-            !self.tracker.lost.is_empty() && changes.iter().any(|it| matches!(it, WorkbookChange::Styles(..)));
+        let mut has_changed = !self.tracker.lost.is_empty()
+            && changes.iter().any(|it| matches!(it, WorkbookChange::Styles(..)));
         // The records of a large edit arrive after its cells, and views must then refresh their `SeenToken`.
         has_changed |= changes.is_empty() && stale.values().any(|targets| !targets.is_empty());
         for (sheet, mut cells) in stale {
@@ -283,8 +300,14 @@ impl SheetDocument {
     }
 
     /// Returns the entries of [`ConflictTracker::lost`] for one cell.
-    fn lost_records(&self, txn: &impl ReadTxn, sheet: &SheetId, cell: &WriteTarget) -> Vec<(RecordKey, bool)> {
-        let (records, deletions) = (self.records.for_target(sheet, cell), self.enclosing_deletions(sheet, cell));
+    fn lost_records(
+        &self,
+        txn: &impl ReadTxn,
+        sheet: &SheetId,
+        cell: &WriteTarget,
+    ) -> Vec<(RecordKey, bool)> {
+        let (records, deletions) =
+            (self.records.for_target(sheet, cell), self.enclosing_deletions(sheet, cell));
         let current = Cell::from_value(&cell.read(txn, &self.sheets, sheet));
         // Other Yjs clients write cells without records. Their overwrites count as deliberate.
         let is_contested = current.is_none() || records.clone().nth(1).is_some();
@@ -355,7 +378,9 @@ impl SheetDocument {
                     .take_while(|it| matches!(it, WriteTarget::Cell(key) if key.starts_with(&prefix)))
                     .cloned(),
             );
-            cells.extend(self.displaced_cells(id, target).into_iter().map(|key| WriteTarget::Cell(key.into())));
+            cells.extend(
+                self.displaced_cells(id, target).into_iter().map(|key| WriteTarget::Cell(key.into())),
+            );
         }
         cells
     }

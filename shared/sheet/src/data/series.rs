@@ -63,8 +63,9 @@ impl FillSeries {
                 }
             };
         }
-        let texts =
-            given.iter().map(|(typed, _)| if let CellInput::Text(text) = typed { Some(&text[..]) } else { None });
+        let texts = given
+            .iter()
+            .map(|(typed, _)| if let CellInput::Text(text) = typed { Some(&text[..]) } else { None });
         let texts: Vec<&str> = texts.collect::<Option<_>>()?;
         detect_names(&texts, locale).or_else(|| detect_numeric_suffix(&texts))
     }
@@ -146,7 +147,8 @@ fn detect_date_times(values: &[f64], is_dated: bool, code: &str) -> Option<FillS
     let step =
         date.zip(second.date()).map(|(one, other)| count(other) - count(one)).filter(|step| *step != 0);
     let by_month = step.and_then(months).filter(follows);
-    let even = FillSeries::Moments { first: first.milliseconds, step: second.milliseconds - first.milliseconds };
+    let even =
+        FillSeries::Moments { first: first.milliseconds, step: second.milliseconds - first.milliseconds };
     by_month.or_else(|| follows(&even).then_some(even))
 }
 
@@ -228,12 +230,15 @@ mod tests {
     fn next_two(typed: &str, country: &str) -> Vec<String> {
         let context = InputContext { locale: Locale::from_name(country), year: Some(2026) };
         let given: Vec<CellInput> = typed.split('|').map(|text| CellInput::parse(text, &context)).collect();
-        let format = |typed: &CellInput| if let CellInput::Number(_, format) = typed { format.clone() } else { None };
+        let format =
+            |typed: &CellInput| if let CellInput::Number(_, format) = typed { format.clone() } else { None };
         let formats: Vec<Option<String>> = given.iter().map(format).collect();
         let both: Vec<SourceCell<'_>> = given.iter().zip(formats.iter().map(Option::as_deref)).collect();
         let Some(series) = FillSeries::detect(&both, &context.locale) else { return Vec::new() };
         let show = |typed| match typed {
-            CellInput::Number(number, _) => crate::format::format_value(number, formats[0].as_deref(), &context.locale),
+            CellInput::Number(number, _) => {
+                crate::format::format_value(number, formats[0].as_deref(), &context.locale)
+            }
             CellInput::Text(text) => text,
             other => format!("{other:?}"),
         };

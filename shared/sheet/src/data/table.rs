@@ -72,7 +72,9 @@ impl SheetTable {
 
     fn read<'w>(name: &str, text: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, SheetTable)> {
         text.get(..START.len()).filter(|start| start.eq_ignore_ascii_case(START))?;
-        let [_, stored::StoredToken::Reference(cells), stored::StoredToken::Text(rest)] = stored::tokenize(text)[..] else {
+        let [_, stored::StoredToken::Reference(cells), stored::StoredToken::Text(rest)] =
+            stored::tokenize(text)[..]
+        else {
             return None;
         };
         let mut whole = String::new();
@@ -84,7 +86,14 @@ impl SheetTable {
         let (has_totals, style, color) = (word().eq_ignore_ascii_case("TRUE"), word(), word());
         Some((
             sheet,
-            SheetTable { name: name.to_owned(), range, has_totals, style, color, columns: columns(sheet, range) },
+            SheetTable {
+                name: name.to_owned(),
+                range,
+                has_totals,
+                style,
+                color,
+                columns: columns(sheet, range),
+            },
         ))
     }
 
@@ -185,7 +194,8 @@ impl Workbook {
     /// Returns the defined names as shown for editing. A table appears as its range, including headers.
     pub fn listed_names(&self) -> impl Iterator<Item = (&str, String)> {
         self.names().map(|(name, shown)| {
-            let cells = self.table(name).and_then(|(sheet, it)| formula::reference_to(sheet, it.range, true, true));
+            let cells =
+                self.table(name).and_then(|(sheet, it)| formula::reference_to(sheet, it.range, true, true));
             (name, cells.map_or(shown, |cells| formula::to_display(&format!("={cells}"), self, None)))
         })
     }

@@ -23,7 +23,8 @@ impl Workbook {
         let leads_to_end = |first_row: usize| {
             let totals = CellRange { first_row, last_row: list.last_row - 1, ..list };
             let formulas = cells(list.last_row).filter_map(|at| self.formula_at(sheet, at));
-            is_total(list.last_row) || formulas.flat_map(|it| referenced_ranges(&it)).any(|read| read.overlaps(&totals))
+            is_total(list.last_row)
+                || formulas.flat_map(|it| referenced_ranges(&it)).any(|read| read.overlaps(&totals))
         };
         let last_rows = (list.first_row + 2..=list.last_row).rev().take(TOTAL_ROWS_MAX);
         let first_total = last_rows.filter(|row| is_total(*row) && leads_to_end(*row)).min();

@@ -80,7 +80,9 @@ impl SheetEdit {
 
     /// Returns the number of cells with new content.
     pub fn changed_cells(&self) -> usize {
-        let cells = |change: &WorkbookChange| if let WorkbookChange::Cells(_, keys) = change { keys.len() } else { 0 };
+        let cells = |change: &WorkbookChange| {
+            if let WorkbookChange::Cells(_, keys) = change { keys.len() } else { 0 }
+        };
         self.changes.iter().map(cells).sum()
     }
 }

@@ -11,18 +11,18 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::guard::{ApplyOutcome, EnginePanic, Document};
+use rustidocs_document::guard::{ApplyOutcome, Document, EnginePanic};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::undo::Direction;
 use rustidocs_document::update::BadUpdate;
 use shared::protocol::state_vector::ClientId;
 use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
-use super::conflict::{Records, Tears, ConflictTracker, WriteKind, SheetWrites};
+use super::conflict::{ConflictTracker, Records, SheetWrites, Tears, WriteKind};
 use super::entry::InputContext;
 use super::workbook::Workbook;
 use super::{NAMES, NOTES, SHEETS, VALIDATIONS};
-use changes::{WorkbookChange, SheetEdit};
+use changes::{SheetEdit, WorkbookChange};
 use genesis::genesis;
 use observer::{AuxiliaryRoots, ChangeSink};
 use undo_stacks::{AuthorId, UndoStacks};
@@ -122,7 +122,10 @@ impl SheetDocument {
     /// # Errors
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not affect the others.
-    pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<WorkbookChange>, Vec<Result<ApplyOutcome, BadUpdate>>) {
+    pub fn apply(
+        &mut self,
+        updates: &[&[u8]],
+    ) -> (Vec<WorkbookChange>, Vec<Result<ApplyOutcome, BadUpdate>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
             return (Vec::new(), results);

@@ -9,7 +9,7 @@ use yrs::{Any, DeepObservable, MapRef, Observable, Out, ReadTxn, TransactionMut}
 
 use super::changes::WorkbookChange;
 use super::read;
-use crate::conflict::{WriteTarget, SheetWrites};
+use crate::conflict::{SheetWrites, WriteTarget};
 use crate::data::{notes, validation};
 use crate::grid::dimension::Axis;
 use crate::style::rules;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use rustidocs_document::guard::{EnginePanic, Document};
+use rustidocs_document::guard::{Document, EnginePanic};
 use rustidocs_document::update::entries::{self, FirstEntry as MapEntry};
 use rustidocs_document::update::parser::Id;
 use rustidocs_document::{BadUpdate, DocumentKind, READ_ONLY_CLIENT};
@@ -21,7 +21,7 @@ use crate::grid::dimension::{Axis, Dimension, DimensionProperties};
 use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::key;
-use crate::style::rules::{self, RuleEntry, AnchoredRule};
+use crate::style::rules::{self, AnchoredRule, RuleEntry};
 use crate::workbook::{Sheet, SheetId, Workbook};
 
 /// Wildcard for all rows or all columns in a style key.

@@ -10,10 +10,12 @@ use yrs::{Any, Map};
 
 use super::cells::shared_key;
 use super::{Axis, CellRange, EditError, Position};
-use crate::formula::convert::{replace_references, current_address, store_reference};
+use crate::formula::convert::{current_address, replace_references, store_reference};
 use crate::formula::stored::StoredReference;
 use crate::grid::anchor::{self, MARK};
-use crate::{Cell, CellKey, Chart, DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId, SheetTable, Workbook};
+use crate::{
+    Cell, CellKey, Chart, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, Workbook,
+};
 
 /// Prefix of the tags that extend totals.
 const TOTAL: &str = "total.";
@@ -37,7 +39,10 @@ impl SheetDocument {
     }
 
     /// Passes every stored formula to `rewrite`, and collects those that it changes.
-    pub(super) fn reanchor_formulas(&self, mut rewrite: impl FnMut(&str, HostCell<'_>) -> Option<String>) -> ReanchoredFormulas {
+    pub(super) fn reanchor_formulas(
+        &self,
+        mut rewrite: impl FnMut(&str, HostCell<'_>) -> Option<String>,
+    ) -> ReanchoredFormulas {
         let mut found = ReanchoredFormulas::default();
         for sheet in self.workbook.sheets() {
             for (key, cell) in sheet.cells() {
@@ -54,7 +59,11 @@ impl SheetDocument {
         found
     }
 
-    pub(super) fn write_reanchored(&mut self, edit: &mut SheetEdit, formulas: ReanchoredFormulas) -> Result<(), EditError> {
+    pub(super) fn write_reanchored(
+        &mut self,
+        edit: &mut SheetEdit,
+        formulas: ReanchoredFormulas,
+    ) -> Result<(), EditError> {
         for (sheet, cells) in formulas.cells {
             let cells = cells.into_iter().map(|(key, stored)| (key, Some(Cell::Formula(stored.into()))));
             self.rewrite_formulas(edit, &sheet, cells.collect())?;
@@ -123,8 +132,8 @@ impl SheetDocument {
             let Cell::Formula(stored) = here.cell(key)? else { return None };
             let (_, col) = here.position(key).filter(|at| added.contains(*at))?;
             let new = replace_references(stored, |reference| {
-                let target =
-                    current_address(here, reference).filter(|_| reference.sheet.is_none() && reference.is_tagged())?;
+                let target = current_address(here, reference)
+                    .filter(|_| reference.sheet.is_none() && reference.is_tagged())?;
                 let (range, mut text) = (CellRange::from(&target), String::new());
                 store_reference(&mut text, None, here, &target, None)?;
                 let is_above = range.last_row + 1 == added.first_row;
@@ -152,11 +161,14 @@ impl SheetDocument {
         let known = anchor::tags(stored).find(|tag| tag.starts_with(TOTAL)).map(str::to_owned);
         let tag = known.unwrap_or_else(|| here.rows.unused_tag(format!("{TOTAL}{}", key.replace(':', "."))));
         let new = replace_references(stored, |reference| {
-            let is_range = reference.sheet.is_none() && CellRange::from(&current_address(here, reference)?).rows() > 1;
+            let is_range =
+                reference.sheet.is_none() && CellRange::from(&current_address(here, reference)?).rows() > 1;
             add_tag(here, reference, &tag).filter(|_| is_range)
         });
         let cells = new.map(|new| (here.id().clone(), [(key, new)].into())).into_iter().collect();
-        self.without_undo(|document| document.write_reanchored(edit, ReanchoredFormulas { cells, names: Vec::new() }))?;
+        self.without_undo(|document| {
+            document.write_reanchored(edit, ReanchoredFormulas { cells, names: Vec::new() })
+        })?;
         edit.extended_totals.push(total);
         self.write_growth_mark(edit, sheet, &tag, row, true)
     }

@@ -12,8 +12,8 @@ use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
 use crate::data::validation::{DataValidation, ValidationSource};
 use crate::document::read;
-use crate::style::rules::{RuleEntry, KEY, Operand};
-use crate::{DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId, formula, key};
+use crate::style::rules::{KEY, Operand, RuleEntry};
+use crate::{DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, formula, key};
 
 /// The objects attached to a sheet, by id.
 pub(super) struct AttachedRanges {
@@ -50,8 +50,9 @@ impl SheetDocument {
             };
             (id.clone(), range(&list.cells), words)
         };
-        let chart =
-            |(id, chart): (&str, &chart::Chart)| (id.to_owned(), chart.range(here), chart.anchor_position(here));
+        let chart = |(id, chart): (&str, &chart::Chart)| {
+            (id.to_owned(), chart.range(here), chart.anchor_position(here))
+        };
         let all =
             self.workbook.sheets().iter().flat_map(|sheet| sheet.charts().map(move |chart| (sheet, chart)));
         let series = all.filter(|(_, (_, chart))| !chart.series.is_empty()).map(|(sheet, (id, chart))| {
@@ -127,11 +128,14 @@ impl SheetDocument {
         for (id, cells, words) in &before.lists {
             let Some(list) = self.workbook.validations.get(id) else { continue };
             let mut new = list.clone();
-            if let Some(stored) = self.retarget_reference(here, &list.cells, cells.and_then(&map), before.reanchor) {
+            if let Some(stored) =
+                self.retarget_reference(here, &list.cells, cells.and_then(&map), before.reanchor)
+            {
                 new.cells = stored;
             }
             if let ValidationSource::Cells(stored) = &list.source
-                && let Some(stored) = self.retarget_reference(here, stored, words.and_then(&map), before.reanchor)
+                && let Some(stored) =
+                    self.retarget_reference(here, stored, words.and_then(&map), before.reanchor)
             {
                 new.source = ValidationSource::Cells(stored);
             }
@@ -192,7 +196,13 @@ impl SheetDocument {
     }
 
     /// Returns a stored reference to this range, or `None` if the old one still matches.
-    fn retarget_reference(&self, here: &Sheet, stored: &str, to: Option<CellRange>, reanchor: bool) -> Option<String> {
+    fn retarget_reference(
+        &self,
+        here: &Sheet,
+        stored: &str,
+        to: Option<CellRange>,
+        reanchor: bool,
+    ) -> Option<String> {
         let to = to?;
         if !reanchor && formula::resolve_range(stored, &self.workbook).is_some_and(|(_, range)| range == to) {
             return None;
@@ -221,7 +231,7 @@ mod tests {
     use super::*;
     use crate::document::genesis::FIRST_SHEET;
     use crate::style::rules::{Rule, Test};
-    use crate::{SheetAction, AuthorId, Axis, ChartAction};
+    use crate::{AuthorId, Axis, ChartAction, SheetAction};
 
     fn at(name: &str) -> Position {
         Position::from_a1(name).unwrap()
@@ -299,7 +309,10 @@ mod tests {
         document.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
         document.set_author(AuthorId(1));
         document.undo().unwrap();
-        assert_eq!((input_at(&document, "A2"), input_at(&document, "A8")), ("Dan".into(), "=COUNTA(A2:A6)".into()));
+        assert_eq!(
+            (input_at(&document, "A2"), input_at(&document, "A8")),
+            ("Dan".into(), "=COUNTA(A2:A6)".into())
+        );
     }
 
     #[test]
@@ -328,12 +341,25 @@ mod tests {
         document.type_into(FIRST_SHEET, at("C3"), "=COUNTA(A2:A5)").unwrap();
         document.set_author(ana);
         document.undo().unwrap();
-        assert_eq!((input_at(&document, "A2"), input_at(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
-        assert_eq!(input_at(&document, "C2"), "=COUNTA(A2:A5)", "a cell that Ben filled goes back with its row");
+        assert_eq!(
+            (input_at(&document, "A2"), input_at(&document, "A7")),
+            ("Ana".into(), "=COUNTA(A2:A5)".into())
+        );
+        assert_eq!(
+            input_at(&document, "C2"),
+            "=COUNTA(A2:A5)",
+            "a cell that Ben filled goes back with its row"
+        );
         document.undo().unwrap();
-        assert_eq!((input_at(&document, "A2"), input_at(&document, "A7")), ("Dan".into(), "=COUNTA(A2:A5)".into()));
+        assert_eq!(
+            (input_at(&document, "A2"), input_at(&document, "A7")),
+            ("Dan".into(), "=COUNTA(A2:A5)".into())
+        );
         document.redo().unwrap();
-        assert_eq!((input_at(&document, "A2"), input_at(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
+        assert_eq!(
+            (input_at(&document, "A2"), input_at(&document, "A7")),
+            ("Ana".into(), "=COUNTA(A2:A5)".into())
+        );
         assert!(document.can_redo(), "what is kept in its place is no edit of Ana's");
     }
 }

@@ -4,10 +4,10 @@ use shared::limits::SHEET_CELLS_MAX;
 
 use super::clipboard::{check_length, trim_to_content};
 use super::{CellRange, EditError, Position};
-use crate::data::series::{SourceCell, FillSeries};
+use crate::data::series::{FillSeries, SourceCell};
 use crate::entry::CellInput;
 use crate::style::Style;
-use crate::{SheetEdit, Sheet, SheetDocument, formula};
+use crate::{Sheet, SheetDocument, SheetEdit, formula};
 
 impl SheetDocument {
     /// Autofills from `from` into the rest of `into`, which extends it in one direction. With `copies`, cells

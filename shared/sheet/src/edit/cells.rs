@@ -10,13 +10,13 @@ use super::inherited_formats::inherited_format;
 use super::relative::{PendingFormulas, has_relative_anchors};
 use super::{CellRange, EditError, Position};
 use crate::action::DimensionRange;
-use crate::conflict::{WriteTarget, WriteKind};
+use crate::conflict::{WriteKind, WriteTarget};
 use crate::document::read;
 use crate::entry::CellInput;
 use crate::format::{NumberFormat, NumberKind};
 use crate::grid::cell::{Cell, is_text_format};
 use crate::style::Style;
-use crate::{CellKey, WorkbookChange, SheetEdit, Sheet, SheetDocument, formula, key};
+use crate::{CellKey, Sheet, SheetDocument, SheetEdit, WorkbookChange, formula, key};
 
 impl SheetDocument {
     /// Enters user input into a cell. The first formula in an empty table column fills that column. A number
@@ -221,7 +221,8 @@ impl SheetDocument {
         exact: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let all = typed.iter().map(|(at, _)| CellRange::cell(*at)).reduce(|one, other| one.bounding_union(&other));
+        let all =
+            typed.iter().map(|(at, _)| CellRange::cell(*at)).reduce(|one, other| one.bounding_union(&other));
         let mut styles = Vec::new();
         let mut bare = Vec::new();
         for (at, typed) in &mut typed {

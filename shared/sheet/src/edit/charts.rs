@@ -9,7 +9,7 @@ use super::{CellRange, EditError, Position};
 use crate::chart::suggest::ChartSuggestion;
 use crate::chart::{self, ChartAction, ChartChange, ChartKind, ChartSeries, USUAL_SIZE};
 use crate::document::read;
-use crate::{SheetEdit, Sheet, SheetDocument, formula};
+use crate::{Sheet, SheetDocument, SheetEdit, formula};
 
 /// Rows between two charts of the same table.
 const ROWS_BETWEEN: usize = 14;
@@ -19,7 +19,11 @@ type Properties = Vec<(&'static str, String)>;
 
 impl SheetDocument {
     /// Performs a chart action on a sheet.
-    pub(crate) fn apply_chart_action(&mut self, sheet: &str, action: &ChartAction) -> Result<SheetEdit, EditError> {
+    pub(crate) fn apply_chart_action(
+        &mut self,
+        sheet: &str,
+        action: &ChartAction,
+    ) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         match action {
             ChartAction::Insert(range) => {
@@ -106,7 +110,9 @@ fn new_chart(here: &Sheet, selected: CellRange) -> ChartChange {
         (range.last_col + 1..).take_while(|col| here.cell_at(range.first_row, *col).is_some()).count();
     let mut at =
         Position { row: range.first_row, col: (range.last_col + filled + 2).min(SHEET_COLS_MAX - 1) };
-    while here.charts().any(|(_, other)| other.anchor_position(here) == at) && at.row + ROWS_BETWEEN < SHEET_ROWS_MAX {
+    while here.charts().any(|(_, other)| other.anchor_position(here) == at)
+        && at.row + ROWS_BETWEEN < SHEET_ROWS_MAX
+    {
         at.row += ROWS_BETWEEN;
     }
     ChartChange {
@@ -171,7 +177,7 @@ mod tests {
 
     use super::*;
     use crate::document::genesis::FIRST_SHEET;
-    use crate::{SheetAction, Axis, Chart, ChartKind, DataLayout};
+    use crate::{Axis, Chart, ChartKind, DataLayout, SheetAction};
 
     fn at(name: &str) -> Position {
         Position::from_a1(name).unwrap()

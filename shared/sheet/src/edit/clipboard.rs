@@ -9,14 +9,14 @@ use shared::limits::{
 };
 
 use super::cells::{as_percentage, shared_key};
-use super::merges::{translate_merge, merges_in};
 use super::cut_paste::CutRange;
+use super::merges::{merges_in, translate_merge};
 use super::{CellRange, EditError, Position};
 use crate::entry::CellInput;
 use crate::exchange::pasted::{PastedTable, TooLarge};
 use crate::grid::cell::Cell;
 use crate::style::Style;
-use crate::{CellKey, SheetEdit, Sheet, SheetDocument, SheetId, formula};
+use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, formula};
 
 /// The cell a formula was copied from. Rows or columns may move before the paste.
 #[derive(Debug, Clone, PartialEq)]
@@ -175,7 +175,12 @@ impl SheetDocument {
     /// a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have moved or changed.
     /// [`EditError::Filtered`] if a filter hides rows of a cut or of its target. Also if the sheet does not
     /// exist or the document is broken.
-    pub fn paste(&mut self, sheet: &str, into: CellRange, copied: &Clipboard) -> Result<SheetEdit, EditError> {
+    pub fn paste(
+        &mut self,
+        sheet: &str,
+        into: CellRange,
+        copied: &Clipboard,
+    ) -> Result<SheetEdit, EditError> {
         if let Some(cut) = copied.cut.as_ref().filter(|cut| self.workbook.sheet(&cut.sheet).is_some()) {
             return self.move_cells(sheet, Position { row: into.first_row, col: into.first_col }, cut);
         }
@@ -193,7 +198,10 @@ impl SheetDocument {
         let mut merges = Vec::new();
         for first in tiles {
             merges.extend(
-                copied.merges.iter().filter_map(|merged| landing.range(translate_merge(*merged, from, first))),
+                copied
+                    .merges
+                    .iter()
+                    .filter_map(|merged| landing.range(translate_merge(*merged, from, first))),
             );
             let way = |to: usize, from: usize| to as isize - from as isize;
             for (n, (cell, style)) in copied.cells.iter().enumerate() {
@@ -231,7 +239,8 @@ impl SheetDocument {
             let is_same = matches!(here.cell(*cell), Some(Cell::Formula(other)) if other == formula);
             let was_at = (copied.rows[n / copied.cols], copied.first_col + n % copied.cols);
             let has_moved = || {
-                was_at != (row, col) || formula::to_display(formula, &self.workbook, Some(&copied.sheet)) != *shown
+                was_at != (row, col)
+                    || formula::to_display(formula, &self.workbook, Some(&copied.sheet)) != *shown
             };
             let text = match is_same || now == *shown {
                 true => now,
@@ -271,7 +280,12 @@ impl SheetDocument {
         table.map(|table| self.paste_table(sheet, into, &table)).transpose()
     }
 
-    fn paste_table(&mut self, sheet: &str, into: CellRange, table: &PastedTable) -> Result<SheetEdit, EditError> {
+    fn paste_table(
+        &mut self,
+        sheet: &str,
+        into: CellRange,
+        table: &PastedTable,
+    ) -> Result<SheetEdit, EditError> {
         let landing = PasteTarget::new(self.sheet(sheet)?, into, table.rows);
         let tiles = tiles(landing.into, table.rows, table.cols)?;
         check_length(table.cells.iter().map(|(_, cell)| cell), tiles.len())?;

@@ -10,16 +10,16 @@ use yrs::Map;
 
 use super::cells::shared_key;
 use super::clipboard::trim_to_content;
-use super::merges::{translate_merge, merges_in};
+use super::merges::{merges_in, translate_merge};
 use super::{Axis, CellRange, EditError, Position};
 use crate::data::notes;
 use crate::data::validation::ValidationSource;
 use crate::formula::REF_ERROR;
 use crate::formula::convert::{current_address, store_reference};
-use crate::formula::stored::{StoredToken, StoredReference, tokenize};
-use crate::grid::address::{Corner, AddressPart, Reference};
+use crate::formula::stored::{StoredReference, StoredToken, tokenize};
+use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::cell::Cell;
-use crate::{CellKey, Dimension, DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId};
+use crate::{CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId};
 
 /// Cut cells, identified by row and column id so they can be found even if another user moves them.
 #[derive(Debug, Clone, PartialEq)]
@@ -112,7 +112,12 @@ fn ids(lines: &Dimension, first: usize, last: usize) -> Vec<Arc<str>> {
 impl SheetDocument {
     /// Moves cut cells to start at `to`, in one undo step. The destination cells are replaced, and references
     /// to them now point to the moved cells.
-    pub(super) fn move_cells(&mut self, sheet: &str, to: Position, cut: &CutRange) -> Result<SheetEdit, EditError> {
+    pub(super) fn move_cells(
+        &mut self,
+        sheet: &str,
+        to: Position,
+        cut: &CutRange,
+    ) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         let (from, into) = (self.sheet(&cut.sheet)?, self.sheet(sheet)?);
         if cut.whole.0 && to.row > 0 || cut.whole.1 && to.col > 0 {

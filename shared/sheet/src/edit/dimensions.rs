@@ -11,7 +11,7 @@ use crate::data::validation::DataValidation;
 use crate::document::{growth, read};
 use crate::formula::stored::{self, StoredCorner, StoredReference};
 use crate::grid::dimension::DimensionKey;
-use crate::{Cell, SheetEdit, SHEETS, SheetDocument, SheetTable, key};
+use crate::{Cell, SHEETS, SheetDocument, SheetEdit, SheetTable, key};
 
 pub(super) const DELETED: &str = "d";
 const HIDDEN: &str = "x";
@@ -75,7 +75,9 @@ impl SheetDocument {
             }
         })?;
         let path = [SHEETS, sheet, attributes_key(axis)].map(Into::into).to_vec();
-        self.undo_stacks.lock().record_addition(path, (0..count).map(|n| format!("{}/{DELETED}", id(n)).into()));
+        self.undo_stacks
+            .lock()
+            .record_addition(path, (0..count).map(|n| format!("{}/{DELETED}", id(n)).into()));
         Ok(())
     }
 
@@ -94,7 +96,8 @@ impl SheetDocument {
     ) -> Result<SheetEdit, EditError> {
         // Nothing past the used range needs deleting.
         let end = self.used_end(sheet, axis)?.max(self.referenced_end(sheet, axis));
-        let mut gone = self.keys_in_range(sheet, axis, at, at.saturating_add(count).min(end).saturating_sub(at))?;
+        let mut gone =
+            self.keys_in_range(sheet, axis, at, at.saturating_add(count).min(end).saturating_sub(at))?;
         let lines = self.sheet(sheet)?.dimension(axis);
         gone.retain(|line| !lines.is_filtered(*line));
         let loses_totals = |table: &&SheetTable| {
@@ -194,7 +197,12 @@ impl SheetDocument {
     ///
     /// [`EditError::TooLarge`] if `count` is more than [`FROZEN_LINES_MAX`]. Also if the sheet does not exist
     /// or the document is broken.
-    pub fn freeze_dimension(&mut self, sheet: &str, axis: Axis, count: usize) -> Result<SheetEdit, EditError> {
+    pub fn freeze_dimension(
+        &mut self,
+        sheet: &str,
+        axis: Axis,
+        count: usize,
+    ) -> Result<SheetEdit, EditError> {
         if count > FROZEN_LINES_MAX {
             return Err(EditError::TooLarge);
         }
@@ -339,7 +347,12 @@ impl SheetDocument {
 }
 
 /// Inserts ids into the shared array before an existing one. Ids already in the array are moved.
-pub(super) fn insert_ids_before(txn: &mut TransactionMut<'_>, order: &ArrayRef, before: &str, ids: Vec<String>) {
+pub(super) fn insert_ids_before(
+    txn: &mut TransactionMut<'_>,
+    order: &ArrayRef,
+    before: &str,
+    ids: Vec<String>,
+) {
     // Remove every entry for these ids, including duplicates. Otherwise the first leftover would determine
     // the position.
     let entries = matching_entries(txn, order, &ids);

@@ -8,7 +8,7 @@ use yrs::Any;
 use super::{Axis, EditError};
 use crate::data::filter::{Filter, PersonalFilters};
 use crate::grid::dimension::{Dimension, DimensionKey};
-use crate::{SheetEdit, SheetDocument};
+use crate::{SheetDocument, SheetEdit};
 
 /// Row or column attribute updates. `None` removes one.
 type AttributeUpdates = Vec<(String, Option<Any>)>;

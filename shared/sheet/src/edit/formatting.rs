@@ -12,7 +12,7 @@ use super::merges::non_empty_cells;
 use super::{Axis, CellRange, EditError, Position};
 use crate::document::read;
 use crate::style::{Align, Border, Borders, Style, USUAL_SIZE, VerticalAlign};
-use crate::{Cell, DimensionKey, SheetEdit, SheetDocument, CellInput, key};
+use crate::{Cell, CellInput, DimensionKey, SheetDocument, SheetEdit, key};
 
 /// A cell style change. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
@@ -31,7 +31,7 @@ pub enum StyleChange {
     /// Number format, such as `0.00`. `None` shows numbers in their shortest form.
     Number(Option<String>),
     /// Sets or removes borders on these sides.
-    Borders(Sides, Option<Border>),
+    Borders(BorderSides, Option<Border>),
     /// Font size, in half points. `None` for the default.
     Size(Option<u16>),
     /// Font name. `None` for the default.
@@ -47,7 +47,7 @@ pub enum StyleChange {
 /// The edges of a range that a border applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Sides {
+pub enum BorderSides {
     /// All sides of all cells.
     All,
     /// The outline of the range.
@@ -102,7 +102,12 @@ impl SheetDocument {
     ///
     /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
     /// many cells or a style gets too long. Also if the sheet does not exist or the document is broken.
-    pub fn format(&mut self, sheet: &str, range: CellRange, change: &StyleChange) -> Result<SheetEdit, EditError> {
+    pub fn format(
+        &mut self,
+        sheet: &str,
+        range: CellRange,
+        change: &StyleChange,
+    ) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         if let StyleChange::Borders(sides, line) = change {
             self.set_borders(&mut edit, sheet, range, *sides, line.as_ref())?;
@@ -128,7 +133,7 @@ impl SheetDocument {
         edit: &mut SheetEdit,
         sheet: &str,
         range: CellRange,
-        sides: Sides,
+        sides: BorderSides,
         line: Option<&Border>,
     ) -> Result<(), EditError> {
         // Some of the ranges below are smaller, so check the full range before changing anything.
@@ -142,7 +147,7 @@ impl SheetDocument {
         let CellRange { first_row, first_col, last_row, last_col } = range;
         // A border at the end of the sheet would mark the last row as used.
         let (ends_down, ends_right) = (last_row + 1 == Axis::Row.count(), last_col + 1 == Axis::Col.count());
-        if matches!(sides, Sides::All | Sides::Inner) {
+        if matches!(sides, BorderSides::All | BorderSides::Inner) {
             // Adjacent cells share a border, so only one of them gets it here.
             if first_row < last_row {
                 let above = if ends_down { last_row } else { last_row - 1 };
@@ -155,24 +160,24 @@ impl SheetDocument {
                 put(CellRange { first_col: first_col + 1, ..range }, LEFT, None)?;
             }
         }
-        let is_edge = |side| matches!(sides, Sides::All | Sides::Outer) || sides == side;
-        if is_edge(Sides::Top) {
+        let is_edge = |side| matches!(sides, BorderSides::All | BorderSides::Outer) || sides == side;
+        if is_edge(BorderSides::Top) {
             put(CellRange { last_row: first_row, ..range }, TOP, line)?;
             if let Some(above) = first_row.checked_sub(1) {
                 put(CellRange { first_row: above, last_row: above, ..range }, BOTTOM, None)?;
             }
         }
-        if is_edge(Sides::Left) {
+        if is_edge(BorderSides::Left) {
             put(CellRange { last_col: first_col, ..range }, LEFT, line)?;
             if let Some(before) = first_col.checked_sub(1) {
                 put(CellRange { first_col: before, last_col: before, ..range }, RIGHT, None)?;
             }
         }
-        if is_edge(Sides::Bottom) && !ends_down {
+        if is_edge(BorderSides::Bottom) && !ends_down {
             put(CellRange { first_row: last_row, ..range }, BOTTOM, line)?;
             put(CellRange { first_row: last_row + 1, last_row: last_row + 1, ..range }, TOP, None)?;
         }
-        if is_edge(Sides::Right) && !ends_right {
+        if is_edge(BorderSides::Right) && !ends_right {
             put(CellRange { first_col: last_col, ..range }, RIGHT, line)?;
             put(CellRange { first_col: last_col + 1, last_col: last_col + 1, ..range }, LEFT, None)?;
         }
@@ -293,10 +298,14 @@ mod tests {
             describe_borders(&document)
         };
         let line = || Some(Border::default());
-        assert_eq!(draw("B2", "C3", Sides::Outer, line()), "B2:tl C2:tr B3:bl C3:rb");
-        assert_eq!(draw("B2", "C3", Sides::Inner, line()), "B2:trbl C2:trb B3:rbl C3:rb");
-        assert_eq!(draw("C1", "C1", Sides::Bottom, None), "B2:trbl C2:rb B3:rbl C3:rb", "the line above C2");
-        assert_eq!(draw("B2", "C3", Sides::All, None), "");
+        assert_eq!(draw("B2", "C3", BorderSides::Outer, line()), "B2:tl C2:tr B3:bl C3:rb");
+        assert_eq!(draw("B2", "C3", BorderSides::Inner, line()), "B2:trbl C2:trb B3:rbl C3:rb");
+        assert_eq!(
+            draw("C1", "C1", BorderSides::Bottom, None),
+            "B2:trbl C2:rb B3:rbl C3:rb",
+            "the line above C2"
+        );
+        assert_eq!(draw("B2", "C3", BorderSides::All, None), "");
         document.undo().unwrap();
         assert_eq!(describe_borders(&document), "B2:trbl C2:rb B3:rbl C3:rb", "it was one step");
     }
@@ -305,7 +314,7 @@ mod tests {
     fn full_column_borders_leave_room_for_more_rows() {
         let mut document = SheetDocument::new(1).unwrap();
         let column = CellRange { first_row: 0, last_row: Axis::Row.count() - 1, first_col: 1, last_col: 1 };
-        let around = StyleChange::Borders(Sides::All, Some(Border::default()));
+        let around = StyleChange::Borders(BorderSides::All, Some(Border::default()));
         document.format(FIRST_SHEET, column, &around).unwrap();
         assert_eq!(describe_borders(&document), "B1:trbl B2:rbl B3:rbl B4:rbl");
         document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();

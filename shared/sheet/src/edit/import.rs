@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_document::update::entries::{self, FirstEntry};
 use rustidocs_document::update::parser::Id;
+use rustidocs_document::users::collaborator::Collaborator;
 use shared::limits::{
     CELL_TEXT_BYTES_MAX, DOCUMENT_BYTES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX,
     SHEET_LINES_AT_ONCE_MAX, SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX, VALIDATIONS_MAX,
@@ -28,8 +28,8 @@ use crate::formula::convert::push_sheet_name;
 use crate::formula::scan::{FormulaToken, scan};
 use crate::grid::cell::Cell;
 use crate::{
-    CellRange, ChartChange, SheetEdit, Filter, Position, Sheet, SheetDocument, SheetId, Style, Workbook, formula,
-    key,
+    CellRange, ChartChange, Filter, Position, Sheet, SheetDocument, SheetEdit, SheetId, Style, Workbook,
+    formula, key,
 };
 
 /// Approximate encoded size of a map entry in bytes, excluding its key and text.
@@ -223,7 +223,9 @@ impl SheetDocument {
                         push_sheet_name(&mut out, names.get(&old.to_lowercase()).copied().unwrap_or(&old));
                         target.write(&mut out);
                     }
-                    FormulaToken::Reference { typed: text, .. } | FormulaToken::Text(text) => out.push_str(text),
+                    FormulaToken::Reference { typed: text, .. } | FormulaToken::Text(text) => {
+                        out.push_str(text)
+                    }
                 }
             }
             *formula = out;
@@ -274,14 +276,20 @@ impl SheetDocument {
             // The leading comma stops the first item from parsing as a formula.
             ValidationSource::Words(words) => format!(",{}", words.join(",")),
             ValidationSource::Cells(cells) => {
-                self.workbook.resolve_location(cells.trim_start_matches('='), sheet).ok_or(EditError::Name)?;
+                self.workbook
+                    .resolve_location(cells.trim_start_matches('='), sheet)
+                    .ok_or(EditError::Name)?;
                 cells.clone()
             }
         };
         self.set_validation(sheet, list.range, &typed, list.strict)
     }
 
-    fn create_sheets(&mut self, edit: &mut SheetEdit, sheets: &[ImportedSheet]) -> Result<Vec<SheetId>, EditError> {
+    fn create_sheets(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheets: &[ImportedSheet],
+    ) -> Result<Vec<SheetId>, EditError> {
         let mut ids = Vec::with_capacity(sheets.len());
         for sheet in sheets {
             let name = sheet.name.replace(|c: char| c.is_control() || "[]*?:/\\!⟦⟧".contains(c), " ");

@@ -11,7 +11,7 @@ use shared::limits::SHEET_TAKEN_FORMATS_MAX;
 use crate::format::{NumberFormat, NumberKind};
 use crate::formula::convert::current_address;
 use crate::formula::scan::{self, scan};
-use crate::formula::stored::{StoredToken, StoredReference, tokenize};
+use crate::formula::stored::{StoredReference, StoredToken, tokenize};
 use crate::grid::address::Reference;
 use crate::grid::cell::Cell;
 use crate::{CellKey, CellRange, Sheet, Workbook};
@@ -60,8 +60,9 @@ pub(super) fn inherited_format(typed: &str, workbook: &Workbook, sheet: &Sheet) 
 
 /// Returns the format of the first number in a range.
 fn range_format(sheet: &Sheet, target: &Reference) -> InheritedFormat {
-    let corner =
-        |part: Option<crate::grid::address::AddressPart>, usual: usize| part.map_or(usual, |part| part.position);
+    let corner = |part: Option<crate::grid::address::AddressPart>, usual: usize| {
+        part.map_or(usual, |part| part.position)
+    };
     let last = target.last.unwrap_or(target.first);
     let (first_row, last_row) = (corner(target.first.row, 0), corner(last.row, usize::MAX - 1));
     let (first_col, last_col) = (corner(target.first.col, 0), corner(last.col, usize::MAX - 1));
@@ -195,8 +196,10 @@ impl Sheet {
                 Some(own) => Some(own.to_owned()),
                 None => known.get(&key)?.look.as_ref().map(|(_, format)| format.clone()),
             };
-            let looks: Vec<InheritedFormat> =
-                targets.into_iter().map(|cells| first_number_format(self, cells.into_iter(), format)).collect();
+            let looks: Vec<InheritedFormat> = targets
+                .into_iter()
+                .map(|cells| first_number_format(self, cells.into_iter(), format))
+                .collect();
             let reader = FormatInferrer { looks: &looks };
             let look = text.strip_prefix('=').and_then(|text| reader.expression(text, 0)).flatten();
             known.insert(cell, CachedFormat { look, from });

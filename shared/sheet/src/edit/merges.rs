@@ -9,7 +9,7 @@ use super::cells::shared_key;
 use super::cut_paste::CutRange;
 use super::{CellRange, EditError, Position};
 use crate::document::read;
-use crate::{CellKey, SheetEdit, Merges, Sheet, SheetDocument, key};
+use crate::{CellKey, Merges, Sheet, SheetDocument, SheetEdit, key};
 
 impl SheetDocument {
     /// Merges a range into one cell. The first value is kept, and formulas follow it. The other cells are
@@ -103,7 +103,12 @@ impl SheetDocument {
         self.unmerge_matching(edit, sheet, |merged| hiding.contains(&first(merged)))
     }
 
-    fn unmerge_within(&mut self, edit: &mut SheetEdit, sheet: &str, range: CellRange) -> Result<(), EditError> {
+    fn unmerge_within(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        range: CellRange,
+    ) -> Result<(), EditError> {
         self.unmerge_matching(edit, sheet, |merged| merged.overlaps(&range))
     }
 

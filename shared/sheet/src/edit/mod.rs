@@ -19,17 +19,17 @@
 
 mod anchors;
 mod attached;
+mod autofill;
 mod cells;
 mod charts;
 mod clipboard;
+mod cut_paste;
 mod dimensions;
-mod autofill;
 mod filters;
 mod formatting;
 mod import;
 mod inherited_formats;
 mod merges;
-mod cut_paste;
 mod names;
 mod notes;
 mod outline;
@@ -47,7 +47,7 @@ mod undo;
 
 pub use clipboard::Clipboard;
 pub(crate) use dimensions::base36;
-pub use formatting::{Sides, StyleChange};
+pub use formatting::{BorderSides, StyleChange};
 pub use import::SkippedItems;
 pub(super) use inherited_formats::InheritedFormatCache;
 pub use revert::cell_origin;

@@ -6,7 +6,7 @@ use yrs::Map;
 use super::{CellRange, EditError};
 use crate::data::names::is_valid_name;
 use crate::formula::stored::with_sheet;
-use crate::{SheetEdit, SheetDocument, SheetTable, formula};
+use crate::{SheetDocument, SheetEdit, SheetTable, formula};
 
 impl SheetDocument {
     /// Defines a name for a range, constant, formula or `LAMBDA`. The name means the same in every cell. An

@@ -9,7 +9,7 @@ use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
 use crate::data::notes;
 use crate::data::validation::{DataValidation, ValidationSource};
-use crate::{SheetEdit, SheetDocument, formula};
+use crate::{SheetDocument, SheetEdit, formula};
 
 impl SheetDocument {
     /// Sets one user's part of a cell note. An empty string removes it.
@@ -33,7 +33,8 @@ impl SheetDocument {
         let author = Collaborator::new(author, None).name;
         let text = text.trim();
         let before = here.note(cell).and_then(|note| note.get(&author)).map_or("", |text| &**text);
-        let (mut edit, key) = (SheetEdit::default(), notes::shared_key(sheet, &shared_key(here, cell), &author));
+        let (mut edit, key) =
+            (SheetEdit::default(), notes::shared_key(sheet, &shared_key(here, cell), &author));
         if before != text {
             // Additional notes would not be shown.
             if before.is_empty() && self.document.read(|txn| self.notes.len(txn))? as usize >= NOTES_MAX {

@@ -9,7 +9,7 @@ use yrs::Any;
 use super::{Axis, EditError, Position};
 use crate::action::DimensionRange;
 use crate::grid::outline::Levels;
-use crate::{CellKey, SheetEdit, Sheet, SheetDocument};
+use crate::{CellKey, Sheet, SheetDocument, SheetEdit};
 
 impl SheetDocument {
     /// Groups rows or columns, or removes them from their innermost groups. Overlapping groups grow or shrink
@@ -127,7 +127,7 @@ impl Sheet {
 mod tests {
     use super::*;
     use crate::document::genesis::FIRST_SHEET;
-    use crate::{SheetAction, CellRange};
+    use crate::{CellRange, SheetAction};
 
     fn rows(at: usize, count: usize) -> DimensionRange {
         DimensionRange { axis: Axis::Row, at, count }

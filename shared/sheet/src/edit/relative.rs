@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use super::cells::shared_key;
 use super::{Axis, CellRange, EditError, Position};
 use crate::entry::CellInput;
-use crate::formula::convert::{replace_references, current_address};
+use crate::formula::convert::{current_address, replace_references};
 use crate::formula::stored::{StoredToken, tokenize};
 use crate::grid::address::Reference;
-use crate::{Cell, CellKey, SheetEdit, Sheet, SheetDocument, Workbook, formula};
+use crate::{Cell, CellKey, Sheet, SheetDocument, SheetEdit, Workbook, formula};
 
 /// The number of rows re-anchored on each side of an insertion.
 const RENEWED_ROWS: usize = 16;
@@ -34,7 +34,8 @@ fn reads_neighbors(target: &Reference, row: usize) -> bool {
 }
 
 pub(super) fn has_relative_anchors(cell: &Cell) -> bool {
-    let is_relative = |piece: &StoredToken<'_>| matches!(piece, StoredToken::Reference(it) if it.is_relative());
+    let is_relative =
+        |piece: &StoredToken<'_>| matches!(piece, StoredToken::Reference(it) if it.is_relative());
     matches!(cell, Cell::Formula(stored) if tokenize(stored).iter().any(is_relative))
 }
 
@@ -73,7 +74,8 @@ impl SheetDocument {
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let rows = (row.saturating_sub(RENEWED_ROWS), row + RENEWED_ROWS);
-        let near = CellRange { last_col: here.used_extent().1, ..CellRange::default() }.with_span(Axis::Row, rows);
+        let near =
+            CellRange { last_col: here.used_extent().1, ..CellRange::default() }.with_span(Axis::Row, rows);
         let renewed = near.positions().filter_map(|at| {
             let key = here.key_at(at.row, at.col)?;
             let old = here.cell(key).filter(|cell| has_relative_anchors(cell))?;
@@ -100,7 +102,8 @@ pub(super) struct PendingFormulas<'a> {
 
 impl<'a> PendingFormulas<'a> {
     pub(super) fn new(workbook: &'a Workbook, sheet: &'a Sheet, contents: &[(Position, CellInput)]) -> Self {
-        let text = |typed: &CellInput| if let CellInput::Formula(text) = typed { Some(text.clone()) } else { None };
+        let text =
+            |typed: &CellInput| if let CellInput::Formula(text) = typed { Some(text.clone()) } else { None };
         let has_formulas = contents.iter().any(|(_, typed)| matches!(typed, CellInput::Formula(_)));
         let written = contents.iter().take_while(|_| has_formulas).map(|(at, typed)| (*at, text(typed)));
         PendingFormulas { workbook, sheet, written: written.collect() }

@@ -18,11 +18,11 @@ use super::{Axis, CellRange, EditError, Position};
 use crate::document::undo_stacks::Reordering;
 use crate::entry::CellInput;
 use crate::formula::convert::shifted;
-use crate::grid::address::{Corner, AddressPart, Reference};
+use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::cell::Cell;
 use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::LogEntry;
-use crate::{CellKey, SheetEdit, Sheet, SheetDocument, SheetId, SheetTable, formula};
+use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, SheetTable, formula};
 
 /// The intended text of formulas after a reordering.
 type PlannedFormulas = Vec<(SheetId, CellKey, String)>;
@@ -137,7 +137,8 @@ impl SheetDocument {
             let rows = if axis == Axis::Row { moved } else { Vec::new() };
             self.materialize(&mut edit, sheet, axis, before)?;
             self.mark_moving(&mut edit, sheet, true)?;
-            undo = self.reorder(&mut edit, sheet, axis, |txn, order| insert_ids_before(txn, order, &next, ids))?;
+            undo =
+                self.reorder(&mut edit, sheet, axis, |txn, order| insert_ids_before(txn, order, &next, ids))?;
             self.remove_marks(&mut edit, sheet, &rows)?;
             self.hold_slots(&mut edit, sheet, rows)?;
         }
@@ -258,7 +259,9 @@ impl SheetDocument {
         let wanted = formulas.filter_map(|(home, key)| {
             let is_home = home.id() == here.id();
             let at = home.position(key).filter(|_| is_home);
-            let text = map_sheet_references(&self.workbook.input_text(home, key), here, is_home, |target| map(at, target))?;
+            let text = map_sheet_references(&self.workbook.input_text(home, key), here, is_home, |target| {
+                map(at, target)
+            })?;
             Some((home.id().clone(), key, text))
         });
         let mut wanted: PlannedFormulas = wanted.collect();
@@ -294,7 +297,11 @@ impl SheetDocument {
     }
 
     /// Does the same for defined names.
-    fn write_planned_names(&mut self, edit: &mut SheetEdit, names: Vec<(String, String)>) -> Result<(), EditError> {
+    fn write_planned_names(
+        &mut self,
+        edit: &mut SheetEdit,
+        names: Vec<(String, String)>,
+    ) -> Result<(), EditError> {
         let shown: BTreeMap<&str, String> = self.workbook.names().collect();
         let names = names.into_iter().filter(|(name, text)| shown.get(&**name) != Some(text));
         let names = names.filter_map(|(name, text)| {
@@ -360,10 +367,8 @@ impl BlockMove {
     /// the end of a smaller range, moving the slots is safer, unless that would re-anchor the outer one.
     fn rotation(&self, sheet: &Sheet) -> Option<LogEntry> {
         let affected = self.affected();
-        let has_merges = sheet
-            .all_merges()
-            .iter()
-            .any(|it| it.first_row < affected.end && affected.start <= it.last_row);
+        let has_merges =
+            sheet.all_merges().iter().any(|it| it.first_row < affected.end && affected.start <= it.last_row);
         if !self.is_enclosed.get()
             || self.shifts_range.get() && !self.reaches_edge.get()
             || has_merges

@@ -7,7 +7,7 @@ use super::{EditError, Position};
 use crate::data::search::{Matcher, Replacement};
 use crate::entry::CellInput;
 use crate::grid::cell::{Cell, is_text_format};
-use crate::{CellKey, SheetEdit, Sheet, SheetDocument, SheetId, Workbook, formula};
+use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, Workbook, formula};
 
 impl SheetDocument {
     /// Replaces text in cells, as if the user retyped each one. Cells are read at call time, so other users'
@@ -34,7 +34,9 @@ impl SheetDocument {
             let mut typed = Vec::new();
             for key in keys {
                 let Some((row, col)) = here.position(key) else { continue };
-                let Some(text) = self.workbook.replaced_input(here, key, &matcher, replacement) else { continue };
+                let Some(text) = self.workbook.replaced_input(here, key, &matcher, replacement) else {
+                    continue;
+                };
                 (cells, bytes) = (cells + 1, bytes + text.len());
                 let is_long = text.len() > CELL_TEXT_BYTES_MAX || bytes > LONG_MESSAGE_BYTES_MAX / 2;
                 if is_long || cells > *cells_max {
@@ -117,8 +119,9 @@ mod tests {
 
     fn inputs_at(document: &SheetDocument, sheet: &str, names: &[&str]) -> Vec<String> {
         let sheet = document.workbook().sheet(sheet).unwrap();
-        let typed =
-            |name: &&str| document.workbook().input_text(sheet, sheet.key_at(at(name).row, at(name).col).unwrap());
+        let typed = |name: &&str| {
+            document.workbook().input_text(sheet, sheet.key_at(at(name).row, at(name).col).unwrap())
+        };
         names.iter().map(typed).collect()
     }
 

@@ -11,7 +11,7 @@ use yrs::{Any, Array, Map, MapRef, Out, ReadTxn, TransactionMut};
 use super::dimensions::{DELETED, attributes_key, order};
 use super::{Axis, EditError};
 use crate::document::read;
-use crate::{SheetEdit, SheetDocument, key};
+use crate::{SheetDocument, SheetEdit, key};
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
 
@@ -58,7 +58,9 @@ fn restore_sheet<T: ReadTxn>(
     // The version before a sort already has the sort's first marker.
     sheet.remove(txn, key::MOVING);
     for part in [key::ROW_ATTRIBUTES, key::COL_ATTRIBUTES, key::CELLS, key::STYLES, key::MERGES] {
-        if let Some((map, before)) = read::child_map(txn, &sheet, part).zip(read::child_map(old, &before, part)) {
+        if let Some((map, before)) =
+            read::child_map(txn, &sheet, part).zip(read::child_map(old, &before, part))
+        {
             restore_values(txn, &map, old, &before);
         }
     }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use rustidocs_document::guard::EnginePanic;
-use rustidocs_document::history::{EditOrigin, TracePiece, Trace};
+use rustidocs_document::history::{EditOrigin, Trace, TracePiece};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::update::parser::Parent;
 use yrs::{Any, Array, Map, MapRef, Out, TransactionMut};
@@ -18,7 +18,7 @@ use super::{Axis, EditError};
 use crate::document::read;
 use crate::grid::anchor;
 use crate::grid::sort_log::SORT;
-use crate::{SheetEdit, NAMES, NOTES, SHEETS, SheetDocument, VALIDATIONS, key};
+use crate::{NAMES, NOTES, SHEETS, SheetDocument, SheetEdit, VALIDATIONS, key};
 
 /// The author's changes to a sheet's rows or columns.
 struct DimensionEdits<'a> {
@@ -34,7 +34,12 @@ struct DimensionEdits<'a> {
 
 /// Returns the origin of a cell's last change: a content edit, or the deletion of its row, column or sheet.
 /// For `stored_row`, see [`Sheet::stored_row`](crate::Sheet::stored_row).
-pub fn cell_origin(trace: &Trace<'_, '_>, sheet: &str, (row, col): (&str, &str), stored_row: &str) -> EditOrigin {
+pub fn cell_origin(
+    trace: &Trace<'_, '_>,
+    sheet: &str,
+    (row, col): (&str, &str),
+    stored_row: &str,
+) -> EditOrigin {
     let Some(sheet) = trace.child(Parent::Root(SHEETS), sheet) else { return EditOrigin::Unknown };
     let last =
         |parent, key: &str| trace.pieces(parent?, Some(key)).pop().map(|it| it.removed.unwrap_or(it.added));
@@ -136,7 +141,9 @@ impl SheetDocument {
         let (used, dimension) =
             (used_dimension_keys(sheet, lines.axis, &Default::default()), sheet.dimension(lines.axis));
         let is_unused = |id: &&String| {
-            dimension.key_for_id(id).is_some_and(|line| !used.contains(&line) && dimension.position(line).is_some())
+            dimension
+                .key_for_id(id)
+                .is_some_and(|line| !used.contains(&line) && dimension.position(line).is_some())
         };
         let keys: Vec<String> =
             lines.added.iter().filter(is_unused).map(|id| format!("{id}/{DELETED}")).collect();
@@ -203,7 +210,7 @@ fn differs_only_by_tags(now: Option<Out>, earlier: &Any) -> bool {
 #[cfg(test)]
 mod tests {
     use rustidocs_document::history::Authorship;
-    use rustidocs_document::{Document, DocumentOptions, DocumentKind};
+    use rustidocs_document::{Document, DocumentKind, DocumentOptions};
 
     use super::*;
     use crate::document::genesis::FIRST_SHEET;

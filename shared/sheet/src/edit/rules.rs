@@ -6,8 +6,8 @@ use yrs::Map;
 use super::dimensions::base36;
 use super::{CellRange, EditError};
 use crate::document::read;
-use crate::style::rules::{RuleEntry, KEY, Operand, Rule, StoredRule, with_offsets};
-use crate::{SheetEdit, Position, SheetDocument, formula, key};
+use crate::style::rules::{KEY, Operand, Rule, RuleEntry, StoredRule, with_offsets};
+use crate::{Position, SheetDocument, SheetEdit, formula, key};
 
 impl SheetDocument {
     /// Appends a conditional formatting rule.

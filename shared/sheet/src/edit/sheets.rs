@@ -7,7 +7,7 @@ use super::EditError;
 use super::dimensions::base36;
 use crate::document::genesis::create_sheet;
 use crate::document::read;
-use crate::{SheetEdit, SHEETS, SheetChange, SheetDocument, SheetId, key};
+use crate::{SHEETS, SheetChange, SheetDocument, SheetEdit, SheetId, key};
 
 impl SheetDocument {
     /// Appends a sheet and returns its id. If no name is given, an unused one is chosen.
@@ -38,7 +38,9 @@ impl SheetDocument {
             })?;
         }
         self.change(&mut edit, |txn, sheets| create_sheet(txn, sheets, &id, &name, order))?;
-        self.undo_stacks.lock().record_addition(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
+        self.undo_stacks
+            .lock()
+            .record_addition(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
         Ok((id, edit))
     }
 

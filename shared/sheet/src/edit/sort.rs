@@ -19,11 +19,11 @@ use yrs::Any;
 use super::anchors::ReanchoredFormulas;
 use super::dimensions::base36;
 use super::{Axis, CellRange, EditError, Position};
-use crate::formula::convert::{replace_references, current_address};
-use crate::grid::address::{Corner, AddressPart, Reference};
+use crate::formula::convert::{current_address, replace_references};
+use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::anchor::{SLOT, has_row_offset};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
-use crate::{CellKey, Dimension, DimensionKey, SheetEdit, Sheet, SheetDocument};
+use crate::{CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
 
 impl SheetDocument {
     /// Reorders the rows of a range. Each number in `order` is the current position of a row. Cells beside
@@ -34,7 +34,12 @@ impl SheetDocument {
     /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many,
     /// [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also if the sheet does
     /// not exist or the document is broken.
-    pub fn sort_rows(&mut self, sheet: &str, range: CellRange, order: &[usize]) -> Result<SheetEdit, EditError> {
+    pub fn sort_rows(
+        &mut self,
+        sheet: &str,
+        range: CellRange,
+        order: &[usize],
+    ) -> Result<SheetEdit, EditError> {
         if order.len() > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
         }
@@ -121,7 +126,8 @@ impl SheetDocument {
         to: usize,
         rows: &Range<usize>,
     ) -> Option<Reference> {
-        let (within, copied) = (shift_with_row(target, row, to, rows), shift_with_row(target, row, to, &(0..SHEET_ROWS_MAX)));
+        let (within, copied) =
+            (shift_with_row(target, row, to, rows), shift_with_row(target, row, to, &(0..SHEET_ROWS_MAX)));
         // The first cell of a running balance reads the row above the list, but is a copy of the others.
         let is_filled = |row| self.workbook.is_filled_down(here, Position { row, col });
         let read = CellRange::from(target);

@@ -9,7 +9,7 @@ use super::cells::shared_key;
 use super::{Axis, CellRange, EditError};
 use crate::document::read::{self, ALL};
 use crate::style::Style;
-use crate::{CellKey, DimensionKey, SheetEdit, Sheet, SheetDocument, key};
+use crate::{CellKey, DimensionKey, Sheet, SheetDocument, SheetEdit, key};
 
 /// Shared map keys and their new styles.
 type StyleUpdates = Vec<(Arc<str>, Style)>;
@@ -51,7 +51,9 @@ impl SheetDocument {
             // A range that reaches the last row may start below the first. The cells above it keep their
             // styles.
             (true, false) => column_updates(here, range, &restyle),
-            (false, true) if down && range.first_row < range.rows() => sheet_updates_from_row(here, range.first_row, &restyle),
+            (false, true) if down && range.first_row < range.rows() => {
+                sheet_updates_from_row(here, range.first_row, &restyle)
+            }
             (false, _) if down && range.first_row < range.rows() => column_updates(here, range, &restyle),
             (false, true) => row_updates(here, range, &restyle),
             (false, false) if range.cells() > SHEET_CELLS_MAX => return Err(EditError::TooLarge),
@@ -62,7 +64,12 @@ impl SheetDocument {
 
     /// Stores styles. If any is too large, nothing changes, unless the edit already has changes that must be
     /// published; then those styles are just skipped.
-    pub(super) fn write_styles(&mut self, edit: &mut SheetEdit, sheet: &str, put: StyleUpdates) -> Result<(), EditError> {
+    pub(super) fn write_styles(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        put: StyleUpdates,
+    ) -> Result<(), EditError> {
         let mut put: Vec<(Arc<str>, String)> =
             put.into_iter().map(|(key, style)| (key, style.to_json())).collect();
         let fits = |(_, json): &(Arc<str>, String)| json.len() <= STYLE_BYTES_MAX;
@@ -147,9 +154,13 @@ fn row_updates(here: &Sheet, range: CellRange, restyle: impl Fn(&mut Style)) -> 
 }
 
 /// Returns updates for the sheet style and all other styles in it, except for excluded rows.
-fn sheet_updates(here: &Sheet, stays: impl Fn(DimensionKey) -> bool, restyle: impl Fn(&mut Style)) -> StyleUpdates {
-    let all =
-        updated_style(here.whole_style.as_ref(), &restyle).map(|style| (format!("{ALL}:{ALL}").into(), style));
+fn sheet_updates(
+    here: &Sheet,
+    stays: impl Fn(DimensionKey) -> bool,
+    restyle: impl Fn(&mut Style),
+) -> StyleUpdates {
+    let all = updated_style(here.whole_style.as_ref(), &restyle)
+        .map(|style| (format!("{ALL}:{ALL}").into(), style));
     let line = |axis: Axis, line: DimensionKey, old: &Style| {
         let id = here.dimension(axis).id(line);
         let key = if axis == Axis::Row { format!("{id}:{ALL}") } else { format!("{ALL}:{id}") };

@@ -3,7 +3,7 @@
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_NAMES_MAX, TABLE_COLS_MAX, TABLES_MAX};
 
 use super::{CellRange, EditError, Position};
-use crate::{Axis, Cell, CellKey, SheetEdit, Sheet, SheetDocument, SheetTable, CellInput, formula};
+use crate::{Axis, Cell, CellInput, CellKey, Sheet, SheetDocument, SheetEdit, SheetTable, formula};
 
 /// Maximum number of rows searched for formulas to copy into a new row.
 const MODEL_DISTANCE_MAX: usize = 100;
@@ -53,19 +53,29 @@ impl SheetDocument {
         if here.tables.iter().any(is_in_place) {
             self.set_last_row(&mut edit, sheet, table)?;
         } else {
-            let stored = table.stored_formula(here, &here.new_table_tag(table.range)).ok_or(EditError::Beyond)?;
+            let stored =
+                table.stored_formula(here, &here.new_table_tag(table.range)).ok_or(EditError::Beyond)?;
             self.write_names(&mut edit, vec![(table.name.clone(), stored)])?;
         }
         Ok(edit)
     }
 
     /// Stores a table whose last row has changed. The ranges that grew with it follow.
-    fn set_last_row(&mut self, edit: &mut SheetEdit, sheet: &str, table: &SheetTable) -> Result<(), EditError> {
+    fn set_last_row(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        table: &SheetTable,
+    ) -> Result<(), EditError> {
         let tag = self.prepare_growth(edit, &table.name)?;
         let (here, old) = self.workbook.table(&table.name).ok_or(EditError::Table)?;
         let (old, attached) = (old.clone(), self.attached_ranges(here));
         if old.range.last_row < table.range.last_row {
-            self.untag_joining_rows(edit, sheet, CellRange { first_row: old.range.last_row + 1, ..table.range })?;
+            self.untag_joining_rows(
+                edit,
+                sheet,
+                CellRange { first_row: old.range.last_row + 1, ..table.range },
+            )?;
         }
         let last_row = table.data().unwrap_or(table.range).last_row;
         self.write_growth_mark(edit, sheet, &tag, last_row, true)?;
@@ -87,7 +97,12 @@ impl SheetDocument {
         if range.cols() > TABLE_COLS_MAX { Err(EditError::TooLarge) } else { Ok(()) }
     }
 
-    pub(super) fn write_table(&mut self, edit: &mut SheetEdit, sheet: &str, table: &SheetTable) -> Result<(), EditError> {
+    pub(super) fn write_table(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        table: &SheetTable,
+    ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let stored = table.stored_formula(here, &here.table_tag(table)).ok_or(EditError::Beyond)?;
         self.write_names(edit, vec![(table.name.clone(), stored)])
@@ -207,7 +222,13 @@ impl SheetDocument {
         }
         self.insert_before(edit, sheet, Axis::Row, before, count)?;
         for (tag, is_bottom) in marks {
-            self.write_growth_mark(edit, sheet, &tag, if is_bottom { at + count - 1 } else { at }, is_bottom)?;
+            self.write_growth_mark(
+                edit,
+                sheet,
+                &tag,
+                if is_bottom { at + count - 1 } else { at },
+                is_bottom,
+            )?;
         }
         let all: Vec<CellRange> = self.sheet(sheet)?.tables.iter().filter_map(SheetTable::data).collect();
         for data in all.into_iter().filter(|data| (data.first_row..=data.last_row).contains(&at)) {
@@ -250,7 +271,8 @@ impl SheetDocument {
         at: Position,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let data = here.tables.iter().filter_map(SheetTable::data).find(|data| data.contains((at.row, at.col)));
+        let data =
+            here.tables.iter().filter_map(SheetTable::data).find(|data| data.contains((at.row, at.col)));
         let column =
             data.map(|data| CellRange { first_col: at.col, last_col: at.col, ..data }).filter(|column| {
                 column.rows() <= SHEET_LINES_AT_ONCE_MAX

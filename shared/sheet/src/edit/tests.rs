@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::document::genesis::FIRST_SHEET;
-use crate::{Cell, SheetEdit, InputContext, Locale, format};
+use crate::{Cell, InputContext, Locale, SheetEdit, format};
 
 struct Fixture {
     document: SheetDocument,
@@ -30,7 +30,10 @@ impl Fixture {
     fn input_at(&self, cell: &str) -> String {
         let workbook = self.document.workbook();
         let sheet = workbook.sheet(FIRST_SHEET).unwrap();
-        sheet.key_at(at(cell).row, at(cell).col).map(|key| workbook.input_text(sheet, key)).unwrap_or_default()
+        sheet
+            .key_at(at(cell).row, at(cell).col)
+            .map(|key| workbook.input_text(sheet, key))
+            .unwrap_or_default()
     }
 
     fn inputs_at(&self, cells: &[&str]) -> Vec<String> {
@@ -42,7 +45,9 @@ impl Fixture {
         let sheet = self.document.workbook().sheet(FIRST_SHEET).unwrap();
         let key = sheet.key_at(at(cell).row, at(cell).col).unwrap();
         match sheet.cell(key) {
-            Some(Cell::Number(number)) => format::format_value(*number, sheet.number_format(key), sheet.locale()),
+            Some(Cell::Number(number)) => {
+                format::format_value(*number, sheet.number_format(key), sheet.locale())
+            }
             other => format!("{other:?}"),
         }
     }
@@ -93,7 +98,10 @@ fn explicit_format_is_preserved() {
         .restyle(FIRST_SHEET, range("A1", "A1"), |style| style.number_format = Some("@".into()))
         .unwrap();
     fixture.enter("A1", "12");
-    assert_eq!((fixture.input_at("A1"), fixture.display_text("A1")), ("12".into(), "Some(Text(\"12\"))".into()));
+    assert_eq!(
+        (fixture.input_at("A1"), fixture.display_text("A1")),
+        ("12".into(), "Some(Text(\"12\"))".into())
+    );
 }
 
 #[test]
@@ -114,7 +122,9 @@ fn reentering_edit_text_changes_nothing() {
         ] {
             fixture.document.set_input_context(InputContext { locale: Locale::default(), year: None });
             fixture.enter("A1", text);
-            fixture.document.set_input_context(InputContext { locale: Locale::from_name(country), year: None });
+            fixture
+                .document
+                .set_input_context(InputContext { locale: Locale::from_name(country), year: None });
             let shown = fixture.input_at("A1");
             let edit = fixture.document.type_into(FIRST_SHEET, at("A1"), &shown).unwrap();
             assert_eq!(edit, SheetEdit::default(), "{text} is shown as {shown} in {country}");
@@ -134,7 +144,11 @@ fn paste_tiles_cell_or_block_across_selection() {
     fixture.document.paste(FIRST_SHEET, range("C1", "F4"), &copied).unwrap();
     assert_eq!(fixture.inputs_at(&["C1", "D1", "E4", "F4", "G1"]), ["=D1*2", "x", "=F4*2", "x", ""]);
     fixture.document.paste(FIRST_SHEET, range("H1", "J1"), &copied).unwrap();
-    assert_eq!(fixture.inputs_at(&["H1", "I1", "J1", "K1"]), ["=I1*2", "x", "", ""], "once where it does not fit");
+    assert_eq!(
+        fixture.inputs_at(&["H1", "I1", "J1", "K1"]),
+        ["=I1*2", "x", "", ""],
+        "once where it does not fit"
+    );
     fixture.document.paste_text(FIRST_SHEET, range("A8", "A9"), "$5\n").unwrap();
     assert_eq!((fixture.display_text("A8"), fixture.display_text("A9")), ("$5.00".into(), "$5.00".into()));
 }
@@ -274,7 +288,10 @@ fn references_follow_moved_column_including_empty_cells() {
     assert_eq!(fixture.document.paste(FIRST_SHEET, range("C5", "C5"), &cut).unwrap_err(), EditError::Beyond);
     fixture.enter("B60", "typed after it was cut");
     fixture.document.paste(FIRST_SHEET, column(2), &cut).unwrap();
-    assert_eq!(fixture.inputs_at(&["B1", "B60", "C1", "C50", "C60"]), ["", "", "5", "7", "typed after it was cut"]);
+    assert_eq!(
+        fixture.inputs_at(&["B1", "B60", "C1", "C50", "C60"]),
+        ["", "", "5", "7", "typed after it was cut"]
+    );
     assert_eq!(fixture.inputs_at(&formulas), ["=SUM(C:C)", "=SUM($C$1:C100)+C900", "=SUM(A:B)", "=SUM(2:2)"]);
 
     fixture.document.type_into(&other, at("A200"), "replaced").unwrap();
@@ -405,7 +422,10 @@ fn charts_grow_with_their_table_and_newest_is_on_top() {
     let (workbook, sheet) = (fixture.document.workbook(), &fixture.document.workbook().sheets()[0]);
     let (_, chart) = sheet.charts().next().unwrap();
     assert_eq!(chart.range(sheet), Some(range("A1", "C4")));
-    assert_eq!(crate::formula::resolve_range(&chart.series[0].cells[2], workbook).unwrap().1, range("C2", "C4"));
+    assert_eq!(
+        crate::formula::resolve_range(&chart.series[0].cells[2], workbook).unwrap().1,
+        range("C2", "C4")
+    );
     assert!(sheet.charts().map(|(_, chart)| chart.anchor_position(sheet)).is_sorted());
 }
 
@@ -491,7 +511,8 @@ fn total_includes_number_typed_above_it() {
 fn deleting_total_row_keeps_all_data_rows() {
     let mut document = costs("Total|1600").document;
     let mut edit = document.create_table(FIRST_SHEET, range("A1", "B5")).unwrap();
-    let table = crate::SheetTable { has_totals: true, ..document.workbook().table("Table1").unwrap().1.clone() };
+    let table =
+        crate::SheetTable { has_totals: true, ..document.workbook().table("Table1").unwrap().1.clone() };
     document.write_table(&mut edit, FIRST_SHEET, &table).unwrap();
     document.delete_dimension(FIRST_SHEET, crate::Axis::Row, 4, 1).unwrap();
     assert_eq!(document.workbook().table("Table1").unwrap().1.data(), Some(range("A2", "B4")));
@@ -501,7 +522,10 @@ fn deleting_total_row_keeps_all_data_rows() {
 fn paste_and_fill_extend_totals_and_undo_reverts_them() {
     let mut fixture = costs("|;|;|;|;Total|=SUM(B2:B4)");
     fixture.document.paste_text(FIRST_SHEET, range("B6", "B6"), "1\n2").unwrap();
-    fixture.document.apply_action(FIRST_SHEET, &crate::SheetAction::Fill(range("B8", "B8"), crate::Axis::Row)).unwrap();
+    fixture
+        .document
+        .apply_action(FIRST_SHEET, &crate::SheetAction::Fill(range("B8", "B8"), crate::Axis::Row))
+        .unwrap();
     assert_eq!(fixture.input_at("B9"), "=SUM(B2:B8)");
     fixture.document.undo().unwrap();
     assert_eq!(fixture.inputs_at(&["B8", "B9"]), ["", "=SUM(B2:B7)"]);

@@ -23,7 +23,7 @@ use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
 use crate::grid::anchor::MARK;
 use crate::grid::move_log::Move;
-use crate::{CellKey, DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId, key};
+use crate::{CellKey, DimensionKey, Sheet, SheetDocument, SheetEdit, SheetId, key};
 
 impl SheetDocument {
     /// Undoes the author's most recent edit.
@@ -222,7 +222,11 @@ fn is_blank(sheet: &Sheet) -> bool {
 }
 
 /// Returns the rows or columns with visible content or notes, ignoring the cells with the given stored keys.
-pub(super) fn used_dimension_keys(sheet: &Sheet, axis: Axis, ignored: &BTreeSet<Arc<str>>) -> BTreeSet<DimensionKey> {
+pub(super) fn used_dimension_keys(
+    sheet: &Sheet,
+    axis: Axis,
+    ignored: &BTreeSet<Arc<str>>,
+) -> BTreeSet<DimensionKey> {
     let cells =
         sheet.cells.keys().filter(|key| ignored.is_empty() || !ignored.contains(&shared_key(sheet, *key)));
     let cells = cells.chain(sheet.notes.keys().copied());

@@ -129,7 +129,9 @@ fn tokenize(text: &str) -> Vec<DateToken<'_>> {
         let next = at + letter.len_utf8();
         if text[next..].chars().next().map(kind) != Some(kind(letter)) {
             let piece = &text[start..next];
-            pieces.push([DateToken::Number(piece), DateToken::Word(piece), DateToken::Between(piece)][kind(letter)]);
+            pieces.push(
+                [DateToken::Number(piece), DateToken::Word(piece), DateToken::Between(piece)][kind(letter)],
+            );
             start = next;
         }
     }
@@ -144,7 +146,7 @@ struct DateParts<'a> {
 }
 
 fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
-    use Piece::{Between, Number, Word};
+    use DateToken::{Between, Number, Word};
     let pieces = tokenize(text);
     let locale = &context.locale;
     match pieces[..] {
@@ -174,7 +176,8 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
                 && is_loose_separator(again)
                 && (sign.trim() == again.trim() || sign == ". " || again == ". ") =>
         {
-            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
+            let written =
+                DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
             finish(
                 &written,
                 DateOrder::DayMonthYear,
@@ -191,7 +194,8 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
         [Word(month), Between(" " | ". "), Number(day), Between(", " | " "), Number(year)]
             if year.len() == 4 =>
         {
-            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
+            let written =
+                DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
             finish(&written, DateOrder::MonthDayYear, " ", context)
         }
         // Feb 14; `Sep-2` is a gene.
@@ -242,7 +246,11 @@ fn numeric_parts<'a>(day: &'a str, month: &'a str, year: Option<&'a str>) -> Opt
     // The format has two digits if both numbers do, as in 04.05. and 14.12.
     let padded = day.len() == 2 && month.len() == 2;
     let number = digits(month).filter(|_| month.len() <= 2)?;
-    Some(DateParts { day: Some(day), month: (number as u32, if padded { "mm" } else { "m" }.to_owned()), year })
+    Some(DateParts {
+        day: Some(day),
+        month: (number as u32, if padded { "mm" } else { "m" }.to_owned()),
+        year,
+    })
 }
 
 /// Looks up a month by name and returns it with its format code.

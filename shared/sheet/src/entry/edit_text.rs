@@ -1,7 +1,7 @@
 //! Converts a value back to the input that produces it. The cell editor shows this text, so pressing Return
 //! without a change preserves the value.
 
-use super::{InputContext, CellInput};
+use super::{CellInput, InputContext};
 use crate::format::calendar::DateTimeSerial;
 use crate::format::{self, NumberFormat, NumberKind};
 use crate::locale::Locale;
@@ -21,7 +21,8 @@ pub(crate) fn to_input_text(number: f64, format: Option<&str>, locale: &Locale) 
     let same = |text: &String| match CellInput::parse(text, &context) {
         // Typed times have millisecond precision.
         CellInput::Number(again, _) => {
-            again == number || is_date_time && DateTimeSerial::from_number(again) == DateTimeSerial::from_number(number)
+            again == number
+                || is_date_time && DateTimeSerial::from_number(again) == DateTimeSerial::from_number(number)
         }
         _ => false,
     };

@@ -8,7 +8,8 @@ use crate::locale::{DateOrder, Locale};
 /// consistent.
 pub(super) fn infer_context(context: &InputContext, texts: &[&str]) -> InputContext {
     let mut agreed = *context;
-    if let Some(decimal) = common_value(texts.iter().filter_map(|text| infer_decimal_separator(text.trim(), &context.locale)))
+    if let Some(decimal) =
+        common_value(texts.iter().filter_map(|text| infer_decimal_separator(text.trim(), &context.locale)))
         && decimal != agreed.locale.decimal
     {
         agreed.locale = agreed.locale.with_decimal(decimal);

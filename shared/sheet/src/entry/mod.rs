@@ -10,10 +10,10 @@
 //! - `infer_locale`: infers the decimal separator and date order shared by several inputs.
 //! - `edit_text`: converts a value back to the input that produces it.
 
-mod edit_text;
 mod date_time;
-mod number;
+mod edit_text;
 mod infer_locale;
+mod number;
 
 pub(super) use edit_text::to_input_text;
 
@@ -68,13 +68,18 @@ impl CellInput {
         let trimmed = text.trim();
         match trimmed {
             "" => return CellInput::Nothing,
-            _ if trimmed.len() > 1 && trimmed.starts_with('=') => return CellInput::Formula(trimmed.to_owned()),
+            _ if trimmed.len() > 1 && trimmed.starts_with('=') => {
+                return CellInput::Formula(trimmed.to_owned());
+            }
             _ if trimmed.eq_ignore_ascii_case("true") => return CellInput::Bool(true),
             _ if trimmed.eq_ignore_ascii_case("false") => return CellInput::Bool(false),
             _ => {}
         }
         let number = number::read(trimmed, &context.locale).or_else(|| date_time::read(trimmed, context));
-        number.map_or_else(|| CellInput::Text(text.to_owned()), |(number, format)| CellInput::Number(number, format))
+        number.map_or_else(
+            || CellInput::Text(text.to_owned()),
+            |(number, format)| CellInput::Number(number, format),
+        )
     }
 }
 

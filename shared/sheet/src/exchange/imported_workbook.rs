@@ -7,15 +7,15 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::action::DimensionRange;
-use crate::chart::{SheetImage, ChartSeries};
+use crate::chart::{ChartSeries, SheetImage};
 use crate::data::notes;
 use crate::data::validation::{DataValidation, ValidationSource};
 use crate::formula;
 use crate::grid::outline::OutlineGroup;
 use crate::style::rules::{Operand, Rule, StoredRule};
 use crate::{
-    Axis, Cell, CellKey, CellRange, Chart, ChartKind, Condition, DataLayout, Position, Sheet, SheetId,
-    SheetProperties, Stacking, Style, SheetTable, CellInput, Workbook,
+    Axis, Cell, CellInput, CellKey, CellRange, Chart, ChartKind, Condition, DataLayout, Position, Sheet,
+    SheetId, SheetProperties, SheetTable, Stacking, Style, Workbook,
 };
 
 /// The contents of a file.
@@ -253,11 +253,16 @@ impl StyleInterner {
     }
 }
 
-fn export_validations(workbook: &Workbook, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedValidation> {
+fn export_validations(
+    workbook: &Workbook,
+    sheet: &Sheet,
+    shown: impl Fn(&str) -> String,
+) -> Vec<ImportedValidation> {
     let mut all: Vec<&DataValidation> = workbook.validations.values().collect();
     all.sort_by_key(|list| list.order);
     let list = |list: &DataValidation| {
-        let (_, range) = formula::resolve_range(&list.cells, workbook).filter(|(of, _)| of.id() == sheet.id())?;
+        let (_, range) =
+            formula::resolve_range(&list.cells, workbook).filter(|(of, _)| of.id() == sheet.id())?;
         let source = match &list.source {
             ValidationSource::Cells(stored) => ValidationSource::Cells(shown(stored)),
             words => words.clone(),
@@ -342,7 +347,12 @@ fn export_dimensions(sheet: &Sheet, palette: &mut StyleInterner) -> Vec<Imported
     let mut found = Vec::new();
     if let Some(style) = &sheet.whole_style {
         let range = DimensionRange { axis: Axis::Col, at: 0, count: Axis::Col.count() };
-        found.push(ImportedDimension { range, size: None, hidden: false, style: Some(palette.intern(style)) });
+        found.push(ImportedDimension {
+            range,
+            size: None,
+            hidden: false,
+            style: Some(palette.intern(style)),
+        });
     }
     for (axis, styles) in [(Axis::Col, &sheet.col_styles), (Axis::Row, &sheet.row_styles)] {
         let lines = sheet.dimension(axis);

@@ -55,7 +55,9 @@ fn sheet_json<'a>(
     let cells = sheet.cells().filter_map(|(key, cell)| {
         let (row, col) = sheet.position(key)?;
         let (value, formula) = match cell {
-            Cell::Number(number) => (plain::json(*number, sheet.number_format(key), NumberOrigin::Given), None),
+            Cell::Number(number) => {
+                (plain::json(*number, sheet.number_format(key), NumberOrigin::Given), None)
+            }
             Cell::Text(text) => (text.to_string().into(), None),
             Cell::Bool(value) => ((*value).into(), None),
             Cell::Formula(_) => (value(key), Some(workbook.input_text(sheet, key))),

@@ -40,7 +40,8 @@ fn digits(number: f64, origin: NumberOrigin) -> String {
 /// Returns `2026-02-14`, `2026-02-14 12:30:00` or `14:24:00` if the format is for dates or times.
 fn date_time(number: f64, format: Option<&str>) -> Option<String> {
     let format = NumberFormat::parse(format?);
-    let date_time = DateTimeSerial::from_number(number).filter(|_| format.number_kind() == NumberKind::DateTime)?;
+    let date_time =
+        DateTimeSerial::from_number(number).filter(|_| format.number_kind() == NumberKind::DateTime)?;
     let (is_dated, is_duration) = format.date_and_duration_flags();
     let code = match (is_dated, date_time.time()) {
         (true, 0) => "yyyy-mm-dd",

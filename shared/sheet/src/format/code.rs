@@ -122,7 +122,14 @@ impl FormatToken {
     }
 
     fn is_time(&self) -> bool {
-        matches!(self, FormatToken::Hour(_) | FormatToken::Minute(_) | FormatToken::Second(_) | FormatToken::HalfDay | FormatToken::Elapsed(..))
+        matches!(
+            self,
+            FormatToken::Hour(_)
+                | FormatToken::Minute(_)
+                | FormatToken::Second(_)
+                | FormatToken::HalfDay
+                | FormatToken::Elapsed(..)
+        )
     }
 }
 
@@ -179,7 +186,9 @@ impl FormatSection {
                 {
                     FormatToken::Minute(*letters)
                 }
-                FormatToken::Point if matches!(self.parts.get(at + 1), Some(FormatToken::Digit(_))) => FormatToken::Fraction(0),
+                FormatToken::Point if matches!(self.parts.get(at + 1), Some(FormatToken::Digit(_))) => {
+                    FormatToken::Fraction(0)
+                }
                 FormatToken::Digit(digit) => match parts.last_mut() {
                     Some(FormatToken::Fraction(places)) => {
                         *places += 1;

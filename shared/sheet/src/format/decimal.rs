@@ -99,7 +99,8 @@ impl Decimal {
     /// zeros.
     pub(super) fn write(&self, out: &mut String, decimal: char) {
         let exponent = self.exponent();
-        let usual = (-5..15).contains(&exponent) || exponent == 15 && self.integer_part() < EXACT_INTEGERS as u64;
+        let usual =
+            (-5..15).contains(&exponent) || exponent == 15 && self.integer_part() < EXACT_INTEGERS as u64;
         let digits = if usual { self.clone() } else { self.clone().shifted(-exponent) };
         let (whole, after) = digits.split(digits.places());
         push_digits(out, if whole.is_empty() { &[0] } else { &whole });
@@ -162,7 +163,11 @@ mod tests {
             (1234.5, -2, "1200"),
             (79_440_523.445, 2, "79440523.45"),
         ] {
-            assert_eq!(render(&Decimal::for_display(number).rounded(places)), rounded, "{number} at {places}");
+            assert_eq!(
+                render(&Decimal::for_display(number).rounded(places)),
+                rounded,
+                "{number} at {places}"
+            );
         }
     }
 

@@ -27,7 +27,9 @@ pub(super) fn format_fraction(parts: &[FormatToken], slash: usize, size: f64) ->
     for text in before.iter().take_while(|part| !is_digit(part)).filter_map(text) {
         out.push_str(text);
     }
-    if whole > 0.0 || has_whole && (over == 0.0 || before[..slash - numerator].contains(&FormatToken::Digit('0'))) {
+    if whole > 0.0
+        || has_whole && (over == 0.0 || before[..slash - numerator].contains(&FormatToken::Digit('0')))
+    {
         out.push_str(&whole.to_string());
     }
     // A `?` pads for a missing digit so that the slashes in a column line up.

@@ -10,16 +10,16 @@
 //! - `decimal`: decimal digits and rounding. `calendar`: date and time serial numbers.
 
 pub(super) mod calendar;
-pub mod presets;
 mod code;
 mod decimal;
 mod fraction;
 mod number;
+pub mod presets;
 mod time;
 
 pub use calendar::month_starts;
 
-use code::{FormatToken, FormatSection};
+use code::{FormatSection, FormatToken};
 use decimal::Decimal;
 
 use super::locale::Locale;
@@ -109,7 +109,8 @@ impl NumberFormat {
     pub fn format(&self, number: f64, locale: &Locale) -> String {
         let (section, with_sign) = self.section(number);
         if section.is_date_time() {
-            return time::format_date_time(&section.parts, number, locale).unwrap_or_else(|| format_general(number, locale));
+            return time::format_date_time(&section.parts, number, locale)
+                .unwrap_or_else(|| format_general(number, locale));
         }
         let (text, is_zero) = number::format_digits(&section.parts, number.abs(), locale);
         if with_sign && number < 0.0 && !is_zero { format!("-{text}") } else { text }
@@ -124,8 +125,10 @@ impl NumberFormat {
     /// format is for another locale, like `#.##0,00`.
     pub fn try_format(&self, number: f64, locale: &Locale) -> Option<String> {
         let (section, _) = self.section(number);
-        let decimals: Vec<&FormatToken> = section.parts.iter().skip_while(|part| **part != FormatToken::Point).collect();
-        if section.is_foreign || decimals.windows(2).any(|pair| matches!(pair, [FormatToken::Comma, FormatToken::Digit(_)]))
+        let decimals: Vec<&FormatToken> =
+            section.parts.iter().skip_while(|part| **part != FormatToken::Point).collect();
+        if section.is_foreign
+            || decimals.windows(2).any(|pair| matches!(pair, [FormatToken::Comma, FormatToken::Digit(_)]))
         {
             return None;
         }
@@ -179,7 +182,8 @@ impl NumberFormat {
     /// Returns true if this format displays everything the other does, such as all decimals or both date and
     /// time.
     pub fn is_as_detailed_as(&self, other: &NumberFormat) -> bool {
-        let of = |format: &NumberFormat| format.sections.first().map(FormatSection::detail).unwrap_or_default();
+        let of =
+            |format: &NumberFormat| format.sections.first().map(FormatSection::detail).unwrap_or_default();
         let (own, other) = (of(self), of(other));
         let same_days = (own.date || !other.date) && (own.duration || !other.duration);
         self.number_kind() == NumberKind::General
@@ -194,7 +198,8 @@ impl NumberFormat {
 
     /// Returns whether the format has a day, month or year, and whether hours may exceed 24.
     pub fn date_and_duration_flags(&self) -> (bool, bool) {
-        let has = |is: fn(&FormatToken) -> bool| self.sections.iter().any(|section| section.parts.iter().any(is));
+        let has =
+            |is: fn(&FormatToken) -> bool| self.sections.iter().any(|section| section.parts.iter().any(is));
         (has(FormatToken::is_date), has(|part| matches!(part, FormatToken::Elapsed(..))))
     }
 

@@ -72,7 +72,14 @@ pub(super) fn format_digits(parts: &[FormatToken], size: f64, locale: &Locale) -
                 let from_right = places.whole - 1 - whole_at;
                 if whole_at == 0 && whole.len() > places.whole {
                     for at in (places.whole..whole.len()).rev() {
-                        push_integer_digit(&mut out, Some(whole[whole.len() - 1 - at]), '0', at, &places, locale);
+                        push_integer_digit(
+                            &mut out,
+                            Some(whole[whole.len() - 1 - at]),
+                            '0',
+                            at,
+                            &places,
+                            locale,
+                        );
                     }
                 }
                 let value = whole.len().checked_sub(from_right + 1).map(|at| whole[at]);
@@ -113,7 +120,9 @@ pub(super) fn format_digits(parts: &[FormatToken], size: f64, locale: &Locale) -
             }
             FormatToken::Percent => out.push('%'),
             FormatToken::Text(text) | FormatToken::Symbol(text) => out.push_str(text),
-            FormatToken::General | FormatToken::Value => Decimal::for_display(size).write(&mut out, locale.decimal),
+            FormatToken::General | FormatToken::Value => {
+                Decimal::for_display(size).write(&mut out, locale.decimal)
+            }
             // Commas were handled earlier. All other tokens appear only in dates.
             _ => {}
         }

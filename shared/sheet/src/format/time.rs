@@ -16,8 +16,9 @@ pub(super) fn format_date_time(parts: &[FormatToken], number: f64, locale: &Loca
     let is_duration = parts.iter().any(|part| matches!(part, FormatToken::Elapsed(..)));
     let total = if is_duration { milliseconds.abs() } else { milliseconds };
     // Fractional seconds are rounded, but minutes never are: 12:59 lasts until 13:00.
-    let step =
-        parts.iter().find_map(|part| if let FormatToken::Fraction(places) = part { Some(*places) } else { None });
+    let step = parts
+        .iter()
+        .find_map(|part| if let FormatToken::Fraction(places) = part { Some(*places) } else { None });
     let step = 10_i64.pow(3_usize.saturating_sub(step.unwrap_or(3)) as u32);
     let total = (total + step / 2).div_euclid(step) * step;
     let date = DateTimeSerial { milliseconds: total }.date();

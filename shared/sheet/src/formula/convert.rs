@@ -6,7 +6,7 @@ use super::check::check;
 use super::scan::{self, FormulaToken};
 use super::stored::{self, StoredCorner, StoredPart, StoredReference};
 use super::{FormulaError, REF_ERROR, structured};
-use crate::grid::address::{Corner, AddressPart, Reference};
+use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::anchor;
 use crate::{Axis, CellRange, Dimension, Position, Sheet, Workbook};
 
@@ -121,9 +121,9 @@ pub fn shift(typed: &str, rows: isize, cols: isize) -> Result<String, FormulaErr
 /// Same as [`shift`].
 pub fn rebase_to_cell(typed: &str, cell: Position) -> Result<String, FormulaError> {
     let part = |part: Option<AddressPart>, by: usize, max: usize| {
-        part.map(
-            |part| if part.absolute { part } else { AddressPart { position: (part.position + by) % max, ..part } },
-        )
+        part.map(|part| {
+            if part.absolute { part } else { AddressPart { position: (part.position + by) % max, ..part } }
+        })
     };
     let corner = |Corner { row, col }| Corner {
         row: part(row, cell.row, SHEET_ROWS_MAX),

@@ -1,7 +1,7 @@
 //! Runs the cases in `editing.tsv`, which the web app must pass too.
 
 use super::convert::push_sheet_name;
-use super::functions::{Function, CaretContext, context_at_caret};
+use super::functions::{CaretContext, Function, context_at_caret};
 use super::references::{expects_operand, reference_highlights, toggle_absolute};
 use crate::data::names::is_valid_name;
 use crate::grid::address::{cell_name, parse_cell};

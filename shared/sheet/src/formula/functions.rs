@@ -131,7 +131,8 @@ pub static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
         Some(Function { name, parameters, result, xls_number: xls.parse().ok(), kinds, traits: traits.ok()? })
     };
     let mut functions: Vec<Function> = TABLE.lines().filter_map(function).collect();
-    functions.sort_by_key(|function| (!function.traits.contains(&FunctionTrait::Common), function.name.len()));
+    functions
+        .sort_by_key(|function| (!function.traits.contains(&FunctionTrait::Common), function.name.len()));
     functions
 });
 
@@ -181,7 +182,8 @@ pub fn is_criterion(function: &str, place: usize) -> bool {
 
 /// Returns true if a function evaluates this argument as an array, even in a file's non-array formula.
 pub fn takes_array(function: &str, place: usize) -> bool {
-    let is_listed = has_trait(function, FunctionTrait::TakesArray) || has_trait(function, FunctionTrait::Array);
+    let is_listed =
+        has_trait(function, FunctionTrait::TakesArray) || has_trait(function, FunctionTrait::Array);
     function == "AGGREGATE" && place == 2 || is_listed && parameter(function, place) == ParameterKind::Range
 }
 

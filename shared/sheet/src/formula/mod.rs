@@ -26,7 +26,7 @@ pub mod structured;
 
 pub use check::check;
 pub(crate) use convert::map_references;
-pub use convert::{to_absolute, resolve_range, shift, to_display, to_display_with, to_stored};
+pub use convert::{resolve_range, shift, to_absolute, to_display, to_display_with, to_stored};
 pub use references::reference_to;
 
 /// The reason a formula was rejected.

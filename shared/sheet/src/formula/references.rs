@@ -6,7 +6,7 @@ use shared::limits::FORMULA_BYTES_MAX;
 
 use super::convert::store_reference;
 use super::scan::{FormulaToken, scan_unfinished};
-use crate::grid::address::{Corner, AddressPart, Reference};
+use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::{CellRange, Sheet, SheetId, Workbook};
 
 /// Number of reference highlight colors. They repeat if there are more references.

@@ -36,8 +36,9 @@ pub fn replace(formula: String, mut map: impl FnMut(&StructuredReference<'_>) ->
             ('"' | '\'', _) => quoted_len(rest, first).unwrap_or(rest.len()),
             _ => word.max(first.len_utf8()),
         };
-        let new = brackets
-            .and_then(|_| map(&StructuredReference { table: &rest[..word], inside: &rest[word + 1..len - 1] }));
+        let new = brackets.and_then(|_| {
+            map(&StructuredReference { table: &rest[..word], inside: &rest[word + 1..len - 1] })
+        });
         out.push_str(new.as_deref().unwrap_or(&rest[..len]));
         rest = &rest[len..];
     }
@@ -80,10 +81,8 @@ pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
             .filter(|item| !reference.inside[item.clone()].starts_with('#'))
         {
             let name = &reference.inside[item.clone()];
-            let heading = CellRange::cell(Position {
-                row: table.range.first_row,
-                col: table.column(&unescape(name))?,
-            });
+            let heading =
+                CellRange::cell(Position { row: table.range.first_row, col: table.column(&unescape(name))? });
             // Quotes would hide the references that follow.
             let name = if name.contains(['"', '\'']) { "" } else { name };
             inside.replace_range(item, &(reference_to(sheet, heading, true, true)? + name));

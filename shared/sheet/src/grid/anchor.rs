@@ -98,7 +98,8 @@ impl Dimension {
     /// or there are more than [`RANGE_MARKS_MAX`] marks.
     pub(crate) fn resolve(&self, one: &str, other: &str, column: &str) -> Option<[DimensionKey; 2]> {
         if one != other {
-            return self.extend_to_marks([self.resolve_slot(one)?, self.resolve_slot(&without_tags(other))?], other);
+            return self
+                .extend_to_marks([self.resolve_slot(one)?, self.resolve_slot(&without_tags(other))?], other);
         }
         let cell = self.key_for_id(one).filter(|_| !one.starts_with(SLOT));
         let cell = cell.map(|stored| self.arrangement().display_row(stored, column));
@@ -106,7 +107,11 @@ impl Dimension {
     }
 
     /// Extends a range's endpoints to the growth marks for the tags in `anchor`.
-    pub(crate) fn extend_to_marks(&self, mut ends: [DimensionKey; 2], anchor: &str) -> Option<[DimensionKey; 2]> {
+    pub(crate) fn extend_to_marks(
+        &self,
+        mut ends: [DimensionKey; 2],
+        anchor: &str,
+    ) -> Option<[DimensionKey; 2]> {
         let arrangement = self.arrangement();
         let marks = || tags(anchor).flat_map(|tag| self.marks(tag));
         if marks().nth(RANGE_MARKS_MAX).is_some() {

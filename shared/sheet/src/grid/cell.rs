@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use yrs::{Any, Out};
 
-use crate::entry::{InputContext, CellInput, to_input_text};
+use crate::entry::{CellInput, InputContext, to_input_text};
 use crate::format::{NumberFormat, NumberKind};
 use crate::locale::Locale;
 
@@ -32,11 +32,12 @@ impl Cell {
             Cell::Formula(formula) => formula.to_string(),
             Cell::Text(text) if is_text_format(format) => text.to_string(),
             // With a year set, strings like `14 Feb` also parse as dates and so get an apostrophe.
-            Cell::Text(text) => match CellInput::parse(text, &InputContext { locale: *locale, year: Some(2000) })
-            {
-                CellInput::Text(same) if *same == **text => same,
-                _ => format!("'{text}"),
-            },
+            Cell::Text(text) => {
+                match CellInput::parse(text, &InputContext { locale: *locale, year: Some(2000) }) {
+                    CellInput::Text(same) if *same == **text => same,
+                    _ => format!("'{text}"),
+                }
+            }
         }
     }
 

@@ -21,7 +21,10 @@ impl Sheet {
             return None;
         }
         let position = |place: &CursorCell| {
-            let key = CellKey { row: self.rows().key_for_id(&place.row)?, col: self.cols().key_for_id(&place.col)? };
+            let key = CellKey {
+                row: self.rows().key_for_id(&place.row)?,
+                col: self.cols().key_for_id(&place.col)?,
+            };
             let (row, col) = self.position(key)?;
             Some(Position { row, col })
         };

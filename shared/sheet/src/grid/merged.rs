@@ -129,7 +129,9 @@ impl Merges {
     pub fn snap_selection(&self, selection: Selection) -> Selection {
         let Selection { active, extent } = selection;
         match self.at(active) {
-            Some(merged) if merged.contains((extent.row, extent.col)) => Selection::cell(self.anchor_cell(active)),
+            Some(merged) if merged.contains((extent.row, extent.col)) => {
+                Selection::cell(self.anchor_cell(active))
+            }
             _ => selection,
         }
     }

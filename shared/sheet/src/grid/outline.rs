@@ -58,7 +58,10 @@ impl Outline {
     }
 
     /// Recomputes group positions after rows, columns or groups change.
-    pub(crate) fn update_positions(&mut self, span: impl Fn((DimensionKey, DimensionKey)) -> Option<(usize, usize)>) {
+    pub(crate) fn update_positions(
+        &mut self,
+        span: impl Fn((DimensionKey, DimensionKey)) -> Option<(usize, usize)>,
+    ) {
         let span = |(ends, collapsed): (&(DimensionKey, DimensionKey), &bool)| {
             let (first, last) = span(*ends)?;
             Some((first, Reverse(last), *collapsed))

@@ -14,7 +14,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::Style;
-use crate::entry::{InputContext, CellInput};
+use crate::entry::{CellInput, InputContext};
 use crate::formula::convert::replace_references;
 use crate::formula::stored::{self, StoredPart};
 use crate::grid::anchor::SLOT;
@@ -268,7 +268,8 @@ impl Rule {
         };
         stops.contains(&self.stops.len())
             && self.values.len()
-                == self.test.operand_count() + self.stops.iter().filter(|it| it.at == Threshold::Formula).count()
+                == self.test.operand_count()
+                    + self.stops.iter().filter(|it| it.at == Threshold::Formula).count()
             && self.values.iter().all(is_usable)
     }
 
@@ -328,7 +329,12 @@ impl RuleEntry {
 
 impl RangeValuesCache {
     /// Returns a range's value summary. On a cache miss, `find` computes them for all ranges.
-    pub fn get_or_compute(&self, range: CellRange, calculation: u64, find: impl FnOnce() -> ValuesByRange) -> SharedRangeValues {
+    pub fn get_or_compute(
+        &self,
+        range: CellRange,
+        calculation: u64,
+        find: impl FnOnce() -> ValuesByRange,
+    ) -> SharedRangeValues {
         let mut kept = self.0.lock();
         if !matches!(&*kept, Some((known, _)) if *known == calculation) {
             *kept = Some((calculation, find()));

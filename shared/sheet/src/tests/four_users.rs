@@ -15,7 +15,7 @@ use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::{at, deliver, range, visible_state, visible_workbook_state};
 use crate::action::{DimensionRange, FontStyle};
-use crate::data::search::{SearchQuery, Replacement};
+use crate::data::search::{Replacement, SearchQuery};
 use crate::document::genesis;
 use crate::formula::stored::{StoredToken, tokenize};
 use crate::style::rules::{Operand, Rule, Test};
@@ -114,9 +114,9 @@ fn style_change() -> impl Strategy<Value = StyleChange> {
         StyleChange::Align(Some(Align::Center)),
         StyleChange::Wrap(true),
         StyleChange::Number(Some("0.00".into())),
-        StyleChange::Borders(Sides::All, line.clone()),
-        StyleChange::Borders(Sides::Outer, line),
-        StyleChange::Borders(Sides::Inner, None),
+        StyleChange::Borders(BorderSides::All, line.clone()),
+        StyleChange::Borders(BorderSides::Outer, line),
+        StyleChange::Borders(BorderSides::Inner, None),
         StyleChange::Clear,
     ])
 }
@@ -141,7 +141,8 @@ fn cell_action() -> impl Strategy<Value = SheetAction> {
     });
     let replaced = (select(vec!["1", "x", "A"]), select(vec!["2", "", "B"]), any::<bool>());
     let replaced = replaced.prop_map(|(text, with, formulas)| {
-        let query = SearchQuery { text: text.into(), formulas, all_sheets: formulas, ..SearchQuery::default() };
+        let query =
+            SearchQuery { text: text.into(), formulas, all_sheets: formulas, ..SearchQuery::default() };
         SheetAction::Replace(Replacement { query, with: with.into(), only: None, cells_max: 1_000 })
     });
     prop_oneof![
@@ -462,9 +463,9 @@ fn run_steps(steps: Vec<Step>) {
     for version in [version, last].map(|state| SheetDocument::load(99, &state).unwrap()) {
         let updates = all[1].document.restore(&version).unwrap().updates;
         all[2].receive(&updates);
-        all[1..]
-            .iter()
-            .for_each(|replica| assert_same(&visible_state(&replica.document), &visible_state(&version), "a restore"));
+        all[1..].iter().for_each(|replica| {
+            assert_same(&visible_state(&replica.document), &visible_state(&version), "a restore")
+        });
     }
 }
 

@@ -8,7 +8,7 @@ mod undo;
 use std::collections::BTreeMap;
 
 use rustidocs_document::ApplyOutcome;
-use rustidocs_document::update::{UpdateLimits, UpdateChunks};
+use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 
 use super::*;
 use crate::data::validation;
@@ -31,7 +31,8 @@ pub(super) fn range(first_row: usize, first_col: usize, last_row: usize, last_co
 
 /// Delivers an edit in many small chunks, as for a large edit. Returns the resulting conflicts.
 pub(super) fn deliver(edit: &SheetEdit, to: &mut SheetDocument) -> Vec<conflict::Conflict> {
-    let cut = |update: &Vec<u8>| UpdateChunks::new(update.clone().into(), UpdateLimits::DOCUMENT, 300).unwrap();
+    let cut =
+        |update: &Vec<u8>| UpdateChunks::new(update.clone().into(), UpdateLimits::DOCUMENT, 300).unwrap();
     edit.updates.iter().flat_map(cut).for_each(|piece| _ = to.apply(&[&piece]));
     to.conflicts(&Locale::default()).conflicts
 }

@@ -94,8 +94,11 @@ fn two_moves_never_silently_drop_or_add_unmoved_column() {
             user.move_dimension(FIRST_SHEET, Axis::Col, from, count, to).unwrap();
         }
         if conflicts(&mut all).is_empty() {
-            let summed =
-                all[0].workbook().resolve_location(total(&all[0])[5..].trim_end_matches(')'), FIRST_SHEET).unwrap().1;
+            let summed = all[0]
+                .workbook()
+                .resolve_location(total(&all[0])[5..].trim_end_matches(')'), FIRST_SHEET)
+                .unwrap()
+                .1;
             for col in
                 (0..7).filter(|col| moves.iter().all(|(at, count, _)| !(*at..at + count).contains(col)))
             {

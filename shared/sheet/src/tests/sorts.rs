@@ -120,7 +120,9 @@ fn running_totals_and_moving_averages_do_not_grow_with_a_table() {
 fn untagged_table_grows_for_concurrent_users() {
     let mut all = users_with("price\t\t=SUM(A2:A3)\n10\n20");
     let (names, stored) = (all[0].names.clone(), r#"=TABLE(⟦s0!$r0:$c0,$r2:$c0⟧,FALSE,"","")"#);
-    all[0].change(&mut SheetEdit::default(), |txn, _| _ = yrs::Map::insert(&names, txn, "Old", stored)).unwrap();
+    all[0]
+        .change(&mut SheetEdit::default(), |txn, _| _ = yrs::Map::insert(&names, txn, "Old", stored))
+        .unwrap();
     sync_all(&mut all);
     for user in &mut all {
         let row = action::DimensionRange { axis: Axis::Row, at: 3, count: 1 };

@@ -2,7 +2,7 @@
 
 use shared::limits::UNDO_STEPS_MAX;
 
-use super::{at, new_replicas, range, visible_state, sync_all, inputs_in};
+use super::{at, inputs_in, new_replicas, range, sync_all, visible_state};
 use crate::action::DimensionRange;
 use crate::document::genesis::FIRST_SHEET;
 use crate::document::read;

@@ -6,7 +6,7 @@
 
 use rustidocs_document::guard::*;
 use rustidocs_document::update::wrap::{WrapExceptions, wrap};
-use rustidocs_document::update::{BadUpdate, UpdateLimits, Update};
+use rustidocs_document::update::{BadUpdate, Update, UpdateLimits};
 use rustidocs_document::{DocumentKind, TextDocument, text};
 use rustidocs_runtime::testing::cases;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
@@ -293,7 +293,10 @@ impl Receivers {
     fn receive_valid(&mut self, update: &[u8], context: &str) {
         let (one, other) = (self.relay(update, context), self.peer.apply(update));
         assert_eq!(one, other, "{context}");
-        assert!(matches!(one, Ok(ApplyOutcome::New | ApplyOutcome::Known)), "{context}: an honest edit: {one:?}");
+        assert!(
+            matches!(one, Ok(ApplyOutcome::New | ApplyOutcome::Known)),
+            "{context}: an honest edit: {one:?}"
+        );
     }
 
     /// Checks that a desktop client with its own edits has the same state as the service.
@@ -339,8 +342,11 @@ fn fuzz_text_document(seed: u64) {
         for _ in 0..UPDATES_A_LIFE {
             step += 1;
             let context = format!("seed {seed}, step {step}");
-            let hostile =
-                if rng.chance(2) { crafted_update(&mut rng, &all.service) } else { mutated_update(&mut rng, &real) };
+            let hostile = if rng.chance(2) {
+                crafted_update(&mut rng, &all.service)
+            } else {
+                mutated_update(&mut rng, &real)
+            };
             all.receive_hostile(&hostile, &context);
             ana.apply(&[&hostile]);
             assert!(!ana.document().is_broken(), "{context}: {hostile:?}");
@@ -382,8 +388,9 @@ fn fuzz_spreadsheet(seed: u64) {
         let workbook = sheet.workbook();
         let mut cells = Vec::new();
         for sheet in workbook.sheets() {
-            let shown =
-                sheet.cells().filter_map(|(key, _)| Some((sheet.position(key)?, workbook.input_text(sheet, key))));
+            let shown = sheet
+                .cells()
+                .filter_map(|(key, _)| Some((sheet.position(key)?, workbook.input_text(sheet, key))));
             let mut shown: Vec<_> = shown.collect();
             shown.sort();
             cells.push((sheet.name().to_owned(), sheet.rows().len(), sheet.cols().len(), shown));
@@ -401,8 +408,11 @@ fn fuzz_spreadsheet(seed: u64) {
         for _ in 0..UPDATES_A_LIFE {
             step += 1;
             let context = format!("seed {seed}, step {step}");
-            let hostile =
-                if rng.chance(2) { crafted_update(&mut rng, &all.service) } else { mutated_update(&mut rng, &real) };
+            let hostile = if rng.chance(2) {
+                crafted_update(&mut rng, &all.service)
+            } else {
+                mutated_update(&mut rng, &real)
+            };
             all.receive_hostile(&hostile, &context);
             ana.apply(&[&hostile]);
             assert!(!ana.document().is_broken(), "{context}: {hostile:?}");

@@ -13,7 +13,7 @@ pub mod state;
 use stateright::{Model, Property};
 
 use self::rules::ElectionAction;
-use self::state::{NODES, ModelNode, ElectionState, shard_of};
+use self::state::{ElectionState, ModelNode, NODES, shard_of};
 
 /// Bounds on the number of events in the model, and an optional injected fault.
 #[derive(Clone, Copy, Debug)]

@@ -1,6 +1,8 @@
 //! The steps, with their conditions and effects.
 
-use super::state::{Elections, InSyncSet, ModelNode, ShardRole, SHARDS, ElectionState, Vote, bit, other_copy, shard_of};
+use super::state::{
+    ElectionState, Elections, InSyncSet, ModelNode, SHARDS, ShardRole, Vote, bit, other_copy, shard_of,
+};
 use super::{ElectionFault, ShardVotes, has_vote, others};
 
 /// A step. Nodes 0, 1 and 2 are the initial primaries, and 3, 4 and 5 their replicas.
@@ -37,11 +39,16 @@ pub enum ElectionAction {
 pub(super) fn enabled_actions(model: &ShardVotes, state: &ElectionState, actions: &mut Vec<ElectionAction>) {
     for (at, node) in state.nodes.iter().enumerate() {
         let shard = shard_of(at);
-        if node.role != ShardRole::Serves && node.candidate_epoch == 0 && state.candidacies < model.candidacies {
+        if node.role != ShardRole::Serves
+            && node.candidate_epoch == 0
+            && state.candidacies < model.candidacies
+        {
             // It may or may not have seen the other nodes' epochs.
             let highest = state.nodes.iter().map(|node| node.epoch).max().unwrap_or(0);
             actions.push(ElectionAction::BecomeCandidate(at, highest + 1));
-            actions.extend((node.epoch < highest).then_some(ElectionAction::BecomeCandidate(at, node.epoch + 1)));
+            actions.extend(
+                (node.epoch < highest).then_some(ElectionAction::BecomeCandidate(at, node.epoch + 1)),
+            );
         }
         if node.candidate_epoch != 0 {
             actions.push(ElectionAction::GiveUp(at));

@@ -29,7 +29,11 @@ fn holds_for_two_copies_with_crashes() {
 #[test]
 fn holds_for_two_copies_with_three_writes() {
     let config = Config { writes: 3, crashes: 1, ..TWO };
-    assert_holds("two copies, three writes, a crash", config, &[goals::FAILOVER, goals::REENTRY, goals::REJOIN]);
+    assert_holds(
+        "two copies, three writes, a crash",
+        config,
+        &[goals::FAILOVER, goals::REENTRY, goals::REJOIN],
+    );
 }
 
 #[test]
@@ -50,7 +54,11 @@ fn holds_for_three_copies() {
 #[test]
 fn holds_for_three_copies_with_in_sync_set_changes() {
     let config = Config { writes: 1, isr_changes: 3, candidacies: 1, ..THREE };
-    assert_holds("three copies, three changes of the in-sync set", config, &[goals::FAILOVER, goals::REENTRY]);
+    assert_holds(
+        "three copies, three changes of the in-sync set",
+        config,
+        &[goals::FAILOVER, goals::REENTRY],
+    );
 }
 
 #[test]
@@ -66,7 +74,11 @@ fn holds_for_three_copies_with_a_crash() {
 #[test]
 fn holds_when_a_copy_restarts_empty() {
     let config = Config { empties: 1, candidacies: 3, ..TWO };
-    assert_holds("two copies, one comes back empty", config, &[goals::EMPTY_PRIMARY, goals::SHRINK, goals::REENTRY]);
+    assert_holds(
+        "two copies, one comes back empty",
+        config,
+        &[goals::EMPTY_PRIMARY, goals::SHRINK, goals::REENTRY],
+    );
 }
 
 #[test]
@@ -96,7 +108,11 @@ fn holds_with_leases_and_a_frozen_primary() {
 #[test]
 fn restarted_primary_can_resume_with_a_new_history() {
     let config = Config { crashes: 1, ..HISTORIES };
-    assert_holds("two copies, a crash, new histories", config, &[goals::FAILOVER, goals::SHRINK, goals::REJOIN]);
+    assert_holds(
+        "two copies, a crash, new histories",
+        config,
+        &[goals::FAILOVER, goals::SHRINK, goals::REJOIN],
+    );
 }
 
 #[test]
@@ -142,7 +158,11 @@ mod deep {
     #[test]
     fn holds_when_one_of_three_copies_restarts_empty() {
         let config = Config { writes: 1, empties: 1, ..THREE };
-        assert_holds("deep: three copies, one comes back empty", config, &[goals::EMPTY_PRIMARY, goals::REENTRY]);
+        assert_holds(
+            "deep: three copies, one comes back empty",
+            config,
+            &[goals::EMPTY_PRIMARY, goals::REENTRY],
+        );
     }
 
     #[test]

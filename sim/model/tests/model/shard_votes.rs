@@ -2,7 +2,7 @@
 
 use failover_model::shard_votes::{AFTER_VAIN_VOTE, ElectionFault, KEPT, SUCCESSOR_VOTES, ShardVotes};
 
-use crate::check::{assert_violates, assert_holds};
+use crate::check::{assert_holds, assert_violates};
 
 const THREE_SHARDS: ShardVotes =
     ShardVotes { candidacies: 2, changes: 1, resigns: 0, lease: false, fault: None };
@@ -37,7 +37,7 @@ macro_rules! found {
     ($($name:ident: $fault:ident, $model:expr, $invariant:expr;)*) => {$(
         #[test]
         fn $name() {
-            assert_violates(Fault::$fault, ShardVotes { fault: Some(Fault::$fault), ..$model }, $invariant);
+            assert_violates(ElectionFault::$fault, ShardVotes { fault: Some(ElectionFault::$fault), ..$model }, $invariant);
         }
     )*};
 }

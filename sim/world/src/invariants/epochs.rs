@@ -23,7 +23,12 @@ impl Epochs {
         let topology = engine.topology();
         self.check_monotonic(world, node, "last vote".to_owned(), (topology.last_vote_epoch.0, 0));
         let (me, run) = (topology.me(), engine.run_id().0);
-        self.check_monotonic(world, node, format!("current epoch of run {run}"), (topology.current_epoch.0, 0));
+        self.check_monotonic(
+            world,
+            node,
+            format!("current epoch of run {run}"),
+            (topology.current_epoch.0, 0),
+        );
         if let Some((_, term)) = engine.active_primary() {
             self.check_monotonic(world, node, format!("config epoch of run {run}"), (me.config_epoch.0, 0));
             self.check_monotonic(world, node, format!("offset of run {run}"), (term.0, engine.offset_of(me)));

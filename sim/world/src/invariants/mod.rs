@@ -14,9 +14,9 @@
 //! - [`one_writer`]: one primary per term, and one node per slot.
 
 pub(crate) mod authors;
+pub(crate) mod convergence;
 pub(crate) mod digests;
 pub(crate) mod epochs;
-pub(crate) mod convergence;
 pub(crate) mod lag;
 pub(crate) mod memory;
 pub(crate) mod one_writer;

@@ -45,7 +45,10 @@ impl Writers {
         }
         let seen = self.seen.entry(key.clone()).or_insert_with(|| node.to_owned());
         if seen != node {
-            world.report_failure(format!("{seen} and {node} are both primary of shard {} in term {}", key.0, key.1));
+            world.report_failure(format!(
+                "{seen} and {node} are both primary of shard {} in term {}",
+                key.0, key.1
+            ));
         }
     }
 
@@ -59,7 +62,10 @@ impl Writers {
             for (other, (seen, theirs)) in &self.served {
                 let both = intersection(&all_the_time, theirs);
                 if *seen >= since && !both.is_empty() {
-                    world.report_failure(format!("{node} and {other} serve slots at one time: {:?}", both.ranges()));
+                    world.report_failure(format!(
+                        "{node} and {other} serve slots at one time: {:?}",
+                        both.ranges()
+                    ));
                 }
             }
         }

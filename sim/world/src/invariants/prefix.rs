@@ -33,10 +33,16 @@ fn compare(world: &World, a: usize, b: usize) {
             world.count("ranges compared");
         }
         if let Some(at) = (0..shorter).find(|&at| of_a[at] != of_b[at]) {
-            world.report_failure(format!("range {range}: the logs of {} and {} differ at {at}", a.name, b.name));
+            world.report_failure(format!(
+                "range {range}: the logs of {} and {} differ at {at}",
+                a.name, b.name
+            ));
         } else if of_a.len() != of_b.len() {
             let (of_a, of_b) = (of_a.len(), of_b.len());
-            world.report_failure(format!("range {range}: {} has {of_a} bytes of log, {} has {of_b}", a.name, b.name));
+            world.report_failure(format!(
+                "range {range}: {} has {of_a} bytes of log, {} has {of_b}",
+                a.name, b.name
+            ));
         }
     }
 }

@@ -124,7 +124,7 @@ proptest! {
 /// grant the primary a promise.
 #[test]
 fn split_vote_does_not_leave_primary_without_voters() {
-    use Trouble::{Block, Calm, Force, HandOver, Silence, Stall, Wipe};
+    use Disruption::{Block, Calm, Force, HandOver, Silence, Stall, Wipe};
     let troubles = [
         (4, Silence, 1_696),
         (5, Stall, 2_157),
@@ -154,7 +154,7 @@ fn replica_learns_it_is_in_sync_from_voters() {
 /// but not the transfer, so it owned them unknowingly.
 #[test]
 fn replica_elected_before_learning_of_transfer_owns_slots() {
-    use Trouble::{Calm, Crash, Force, Move, Silence, Stall};
+    use Disruption::{Calm, Crash, Force, Move, Silence, Stall};
     let troubles = [
         (1, Stall, 2_769),
         (0, Move(1), 2_202),
@@ -172,7 +172,7 @@ fn replica_elected_before_learning_of_transfer_owns_slots() {
 /// then lost along with those writes, and the slots stayed in its shard.
 #[test]
 fn writes_copied_by_aborted_transfer_do_not_count_as_saved() {
-    use Trouble::{Block, Crash, HandOver, Move, Silence, Wipe};
+    use Disruption::{Block, Crash, HandOver, Move, Silence, Wipe};
     let troubles = [
         (0, Block(4), 281),
         (6, Silence, 21),
@@ -190,7 +190,7 @@ fn writes_copied_by_aborted_transfer_do_not_count_as_saved() {
 /// still had them.
 #[test]
 fn target_denies_taking_slots_regardless_of_presumed_owner() {
-    use Trouble::{Crash, Move, Silence};
+    use Disruption::{Crash, Move, Silence};
     let troubles =
         [(3, Move(0), 2_949), (2, Crash, 81), (6, Move(5), 838), (4, Silence, 1_352), (1, Move(4), 271)];
     assert_survives(2, 482, &troubles);
@@ -200,7 +200,7 @@ fn target_denies_taking_slots_regardless_of_presumed_owner() {
 /// twice and became primary, while the old primary held a promise from the only other voter.
 #[test]
 fn shard_vote_counts_once_across_primary_change() {
-    use Trouble::{Calm, Crash, Silence, Stall, Wipe};
+    use Disruption::{Calm, Crash, Silence, Stall, Wipe};
     let troubles = [
         (1, Stall, 241),
         (0, Stall, 1_961),
@@ -220,7 +220,7 @@ fn shard_vote_counts_once_across_primary_change() {
 /// with either old primary, so both elections kept failing.
 #[test]
 fn concurrent_elections_in_two_shards_do_not_livelock() {
-    use Trouble::{Crash, Silence, Stall};
+    use Disruption::{Crash, Silence, Stall};
     let troubles =
         [(0, Stall, 2_521), (7, Silence, 141), (4, Silence, 2_321), (0, Crash, 1_281), (2, Crash, 941)];
     assert_survives(1, 10_504_511_811_744_227_602, &troubles);

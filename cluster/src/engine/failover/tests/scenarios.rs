@@ -84,7 +84,12 @@ fn wiped_primary_does_not_wipe_its_stale_replica() {
     shards.network.silent[3] = false;
     shards.taken_over = true;
     shards.run(20_000);
-    assert_eq!(shards.primary(shards.shard(0)), None, "a person has to say who serves: {}", shards.dump_state());
+    assert_eq!(
+        shards.primary(shards.shard(0)),
+        None,
+        "a person has to say who serves: {}",
+        shards.dump_state()
+    );
     assert!(shards.log(3).len() >= 5);
     shards.network.execute(3, |engine, now, rng| engine.fail_over(FailoverMode::TakeOver, now, rng)).unwrap();
     assert!(shards.run_until(20_000, Shards::all_in_sync), "{}", shards.dump_state());
@@ -112,7 +117,8 @@ fn wiped_replica_is_not_elected() {
     shards.run(10_000);
     let shard = shards.shard(3);
     assert_eq!(shards.primary(shard).filter(|&node| node == 3), None, "{}", shards.dump_state());
-    let refused = shards.network.execute(3, |engine, now, rng| engine.fail_over(FailoverMode::Force, now, rng));
+    let refused =
+        shards.network.execute(3, |engine, now, rng| engine.fail_over(FailoverMode::Force, now, rng));
     assert_eq!(refused, Err(FailoverError::NotInSync));
     // The administrator accepts the loss of saved writes.
     shards.taken_over = true;
@@ -146,7 +152,11 @@ fn handover_and_forced_failover_replace_live_primary() {
         let heard = |shards: &Shards| shards.network.engines[to].is_electable();
         assert!(shards.run_until(1_000, heard), "{}", shards.dump_state());
         shards.network.execute(to, |engine, now, rng| engine.fail_over(mode, now, rng)).unwrap();
-        assert!(shards.run_until(5_000, |shards| shards.primary(shard) == Some(to)), "{}", shards.dump_state());
+        assert!(
+            shards.run_until(5_000, |shards| shards.primary(shard) == Some(to)),
+            "{}",
+            shards.dump_state()
+        );
         assert!(shards.run_until(20_000, Shards::all_in_sync), "{}", shards.dump_state());
         let refused = shards.network.execute(to, |engine, now, rng| engine.fail_over(mode, now, rng));
         assert_eq!(refused, Err(FailoverError::NotAReplica));
@@ -314,7 +324,10 @@ fn one_of_two_votes_does_not_win_election() {
     shards.network.blocked.extend([(3, 2), (2, 3)]);
     shards.network.silent[0] = true;
     let force = |shards: &mut Shards| {
-        shards.network.execute(3, |engine, now, rng| engine.fail_over(FailoverMode::Force, now, rng)).unwrap();
+        shards
+            .network
+            .execute(3, |engine, now, rng| engine.fail_over(FailoverMode::Force, now, rng))
+            .unwrap();
     };
     force(&mut shards);
     shards.run(10 * TIMEOUT_MS);
@@ -338,7 +351,11 @@ fn slots_handed_to_lost_shard_can_be_restored_with_keys() {
     shards.network.execute(0, |engine, _, _| engine.detach_transfer(transfer));
     [1, 4].into_iter().for_each(|lost| shards.network.silent[lost] = true);
     shards.run(5 * TIMEOUT_MS);
-    assert_eq!(shards.network.engines[0].topology().outgoing_slots(), slots, "nobody can say what became of them");
+    assert_eq!(
+        shards.network.engines[0].topology().outgoing_slots(),
+        slots,
+        "nobody can say what became of them"
+    );
     shards.network.execute(0, |engine, _, _| engine.delete_slots(&slots)).unwrap();
     shards.run(TIMEOUT_MS);
     shards.network.execute(0, |engine, _, _| engine.add_slots(&slots)).unwrap();

@@ -49,7 +49,12 @@ fn voter_is_not_counted_with_nodes_that_voted_against_it() {
     assert!(shards.run_until(5_000, alone), "{}", shards.dump_state());
     shards.save(0, 6);
     shards.run(10 * TIMEOUT_MS);
-    assert_eq!(shards.primary(shards.shard(0)), Some(0), "no other has what was saved: {}", shards.dump_state());
+    assert_eq!(
+        shards.primary(shards.shard(0)),
+        Some(0),
+        "no other has what was saved: {}",
+        shards.dump_state()
+    );
     shards.network.blocked.clear();
     assert!(shards.run_until(20_000, Shards::all_in_sync), "{}", shards.dump_state());
 }

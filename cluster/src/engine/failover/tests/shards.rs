@@ -345,7 +345,8 @@ impl Shards {
     fn acknowledge(&mut self, node: usize) {
         let Some((from, term)) = self.disks[node].link else { return };
         let id = self.network.id(from);
-        if self.network.engines[node].follows(id, term) && self.can_reach(node, from) && self.rng.below(4) > 0 {
+        if self.network.engines[node].follows(id, term) && self.can_reach(node, from) && self.rng.below(4) > 0
+        {
             let synced = self.disks[node].synced;
             self.disks[from].acked.insert(node, synced);
         }

@@ -134,7 +134,11 @@ impl Shards {
             }
         }
         let serving: Vec<usize> = (0..self.nodes()).filter(|node| self.serves_moving_slots(*node)).collect();
-        assert!(serving.len() <= 1 || self.taken_over, "two serve one slot: {serving:?}\n{}", self.dump_state());
+        assert!(
+            serving.len() <= 1 || self.taken_over,
+            "two serve one slot: {serving:?}\n{}",
+            self.dump_state()
+        );
     }
 
     fn drive(&mut self, mut run: ActiveTransfer) -> Option<ActiveTransfer> {
@@ -142,27 +146,34 @@ impl Shards {
         let alive = (self.starts[source] == starts.0, self.starts[target] == starts.1);
         let engines = &self.network.engines;
         let serve = engines[source].may_serve() && engines[target].may_serve();
-        if !(alive.0 && alive.1 && serve && self.can_reach(source, target) && self.can_reach(target, source)) {
+        if !(alive.0 && alive.1 && serve && self.can_reach(source, target) && self.can_reach(target, source))
+        {
             self.abandon_transfer(&run, alive);
             return None;
         }
         let (from, to) = (self.network.id(source), self.network.id(target));
         let next = match run.stage {
             Stage::Gives => {
-                let given = self.network.execute(source, |engine, _, _| engine.hand_off_slots(id, slots(), to));
+                let given =
+                    self.network.execute(source, |engine, _, _| engine.hand_off_slots(id, slots(), to));
                 given.ok().map(Stage::Sends)
             }
             Stage::Sends(epoch) => {
                 self.copy_missing_entries(source, target);
                 Some(Stage::Offers(epoch, self.log(target).len()))
             }
-            Stage::Offers(epoch, length) if self.is_recorded(source) && self.saved_up_to(target) >= length => {
-                let taken = self.network.execute(target, |engine, _, _| engine.accept_slots(id, from, slots(), epoch));
+            Stage::Offers(epoch, length)
+                if self.is_recorded(source) && self.saved_up_to(target) >= length =>
+            {
+                let taken = self
+                    .network
+                    .execute(target, |engine, _, _| engine.accept_slots(id, from, slots(), epoch));
                 taken.ok().map(|()| Stage::Takes)
             }
             Stage::Takes if self.is_recorded(target) => {
                 if let Ok(epoch) = self.network.execute(target, |engine, _, _| engine.complete(id)) {
-                    self.network.execute(source, |engine, _, _| engine.handle_transfer_completed(id, to, epoch));
+                    self.network
+                        .execute(source, |engine, _, _| engine.handle_transfer_completed(id, to, epoch));
                 }
                 None
             }

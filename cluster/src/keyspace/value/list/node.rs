@@ -28,7 +28,13 @@ pub(super) fn drop_entries(node: &mut Packed, end: ListEnd, count: usize) {
 
 /// Removes elements equal to `wanted`, starting at the given end. `removed` is the total across nodes, capped
 /// at `limit`.
-pub(super) fn remove_equal(node: &mut Packed, wanted: &[u8], limit: usize, from: ListEnd, removed: &mut usize) {
+pub(super) fn remove_equal(
+    node: &mut Packed,
+    wanted: &[u8],
+    limit: usize,
+    from: ListEnd,
+    removed: &mut usize,
+) {
     let matches = |entry: &[u8]| entry == wanted;
     if !node.iter().any(matches) {
         return;

@@ -17,7 +17,7 @@ use compact::CompactSortedSet;
 use shared::limits::{SORTED_SET_COMPACT_BYTES_MAX, SORTED_SET_COMPACT_ENTRIES_MAX};
 use std::cmp::Ordering;
 use std::ops::Range;
-use tree::{TreeItem, LeafRun, Tree};
+use tree::{LeafRun, Tree, TreeItem};
 
 /// Unique members ordered by score.
 #[derive(Debug, Clone)]
@@ -238,7 +238,9 @@ impl SortedSet {
         let end = ranks.end.min(self.len());
         let start = ranks.start.min(end);
         match &self.repr {
-            Repr::Compact(_) => RevRankIter { source: RevIterInner::Compact(self.ranks(start..end).collect()) },
+            Repr::Compact(_) => {
+                RevRankIter { source: RevIterInner::Compact(self.ranks(start..end).collect()) }
+            }
             Repr::Indexed(indexed) => {
                 RevRankIter { source: RevIterInner::Indexed { indexed, run: None, from: start, to: end } }
             }

@@ -250,7 +250,13 @@ impl Node {
     }
 
     /// Inserts an item into the subtree. If the node splits, returns its right half.
-    fn insert(&mut self, rank: usize, item: TreeItem, rightmost: bool, census: &mut NodeCounts) -> Option<Node> {
+    fn insert(
+        &mut self,
+        rank: usize,
+        item: TreeItem,
+        rightmost: bool,
+        census: &mut NodeCounts,
+    ) -> Option<Node> {
         match self {
             Node::Leaf(leaf) => {
                 let len = usize::from(leaf.len);

@@ -185,7 +185,11 @@ impl Stream {
     }
 
     /// Modifies a group and updates the memory total. Returns `None` if the group does not exist.
-    pub fn modify_group<T>(&mut self, name: &[u8], change: impl FnOnce(&mut ConsumerGroup) -> T) -> Option<T> {
+    pub fn modify_group<T>(
+        &mut self,
+        name: &[u8],
+        change: impl FnOnce(&mut ConsumerGroup) -> T,
+    ) -> Option<T> {
         let group = self.groups.get_mut(name)?;
         let before = group.memory_bytes(name);
         let result = change(group);

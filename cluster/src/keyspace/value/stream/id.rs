@@ -54,7 +54,9 @@ impl StreamId {
     /// Parses `ms-seq`, or `ms` with `missing` as the sequence number.
     pub fn parse(bytes: &[u8], missing: u64) -> Option<StreamId> {
         match bytes.iter().position(|byte| *byte == b'-') {
-            Some(at) => Some(StreamId { ms: parse_decimal(&bytes[..at])?, seq: parse_decimal(&bytes[at + 1..])? }),
+            Some(at) => {
+                Some(StreamId { ms: parse_decimal(&bytes[..at])?, seq: parse_decimal(&bytes[at + 1..])? })
+            }
             None => Some(StreamId { ms: parse_decimal(bytes)?, seq: missing }),
         }
     }

@@ -17,7 +17,7 @@ pub mod id;
 use super::codec::{self, DecodeError, ValueReader, put_varint};
 use super::heap::vec_allocation_size;
 use block::StreamBlock;
-pub use block::{StreamEntry, Fields};
+pub use block::{Fields, StreamEntry};
 pub use group::{Consumer, ConsumerGroup, PendingEntry};
 pub use id::StreamId;
 use std::collections::{BTreeMap, VecDeque};

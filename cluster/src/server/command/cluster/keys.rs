@@ -9,7 +9,7 @@ use shared::slot::Slot;
 use super::slots::parse_slot;
 use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, subcommand};
 use crate::command::flag::{WHOLE_SLOT, WRITE};
-use crate::command::{CommandSpec, CommandGroup, KeyContext, KeySpec};
+use crate::command::{CommandGroup, CommandSpec, KeyContext, KeySpec};
 use crate::commit::route::Route;
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
@@ -106,7 +106,11 @@ impl<'a> ScanOptions<'a> {
 /// A cursor is `order-{tag}-position`. The tag routes the client to the slot's owner. Key order within a slot
 /// differs per process, so a cursor from another process restarts its slot and no key is missed when a slot
 /// moves.
-pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn clusterscan(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     bus(context)?;
     let (node, options) = (context.node, ScanOptions::parse(&args)?);
     let order = node.keyspace.hasher().hash(b"order") >> 32;
@@ -172,7 +176,11 @@ fn walk(
 
 /// `CLUSTER SLOT-STATS SLOTSRANGE first last | ORDERBY key-count [LIMIT count] [ASC | DESC]`: counts keys in
 /// this shard's slots across all databases.
-pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn stats(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     bus(context)?;
     let node = context.node;
     let own = Slot::all().filter(|slot| has_all_keys(node, *slot) || node.view.is_migrating(*slot));
@@ -233,10 +241,15 @@ fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
 }
 
 /// Treats CLUSTER FLUSHSLOT as a write to every key in its slot.
-const FLUSHSLOT: CommandSpec = CommandGroup::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "", "");
+const FLUSHSLOT: CommandSpec =
+    CommandGroup::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "", "");
 
 /// `CLUSTER FLUSHSLOT slot [ASYNC | SYNC]`: deletes a local slot's keys from all databases.
-pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn flush(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     bus(context)?;
     let (node, route) = (context.node, Route::Slot(parse_slot(args.at(2))?));
     if args.len() > 4 || args.len() == 4 && !args.is(3, "async") && !args.is(3, "sync") {

@@ -10,7 +10,7 @@ use shared::slot_set::SlotSet;
 use super::slots::parse_slot;
 use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, rejection_error};
 use crate::bus::bus::random_node_id;
-use crate::node::migration_job::{MigrationJob, MigrationDirection};
+use crate::node::migration_job::{MigrationDirection, MigrationJob};
 use crate::server::blocked::BlockedOn;
 use crate::slot_migration::frame::VERSION;
 use crate::slot_migration::import::Offer;
@@ -18,7 +18,11 @@ use crate::topology::TransferId;
 use crate::topology::transfer::{describe_slots, parse_slots};
 
 /// `CLUSTER MIGRATESLOTS SLOTSRANGE first last [first last …] NODE node [SLOTSRANGE … NODE node …]`
-pub(super) fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn migrate(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let bus = bus(context)?;
     let migrations = &context.node.slot_migrations;
     if context.node.log.store().is_none() {
@@ -43,7 +47,11 @@ pub(super) fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
 
 /// Parses one `SLOTSRANGE … NODE …` group starting at `at`. Returns its slots, its node, and the next group's
 /// index.
-fn parse_group(args: &Args<'_>, at: usize, all: &mut SlotSet) -> Result<(SlotSet, NodeId, usize), CommandError> {
+fn parse_group(
+    args: &Args<'_>,
+    at: usize,
+    all: &mut SlotSet,
+) -> Result<(SlotSet, NodeId, usize), CommandError> {
     if !args.is(at, "slotsrange") {
         return Err(CommandError::Syntax);
     }
@@ -74,7 +82,8 @@ fn parse_group(args: &Args<'_>, at: usize, all: &mut SlotSet) -> Result<(SlotSet
 /// `CLUSTER CANCELSLOTMIGRATIONS`: cancels outgoing migrations. Handovers already in progress continue.
 pub(super) fn cancel(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     bus(context)?;
-    let active = |job: &Arc<MigrationJob>| job.operation == MigrationDirection::Export && job.state().is_active();
+    let active =
+        |job: &Arc<MigrationJob>| job.operation == MigrationDirection::Export && job.state().is_active();
     context.node.slot_migrations.all().into_iter().filter(active).for_each(|job| job.cancel());
     reply.ok();
     Ok(())

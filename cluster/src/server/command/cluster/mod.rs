@@ -73,7 +73,12 @@ const MEMBERS: &[Subcommand] = &[
             "    Assign slots which are between <start-slot> and <end-slot> to current node.",
         ],
     ),
-    subcommand_row("bumpepoch", 2, peers::bump_epoch, &["BUMPEPOCH", "    Advance the cluster config epoch."]),
+    subcommand_row(
+        "bumpepoch",
+        2,
+        peers::bump_epoch,
+        &["BUMPEPOCH", "    Advance the cluster config epoch."],
+    ),
     subcommand_row(
         "cancelslotmigrations",
         2,
@@ -119,7 +124,12 @@ const MEMBERS: &[Subcommand] = &[
         keys::flush,
         &["FLUSHSLOT <slot> [ASYNC|SYNC]", "    Remove all keys of a slot."],
     ),
-    subcommand_row("flushslots", 2, slots::flush, &["FLUSHSLOTS", "    Delete current node own slots information."]),
+    subcommand_row(
+        "flushslots",
+        2,
+        slots::flush,
+        &["FLUSHSLOTS", "    Delete current node own slots information."],
+    ),
     subcommand_row("forget", 3, peers::forget, &["FORGET <node-id>", "    Remove a node from the cluster."]),
     subcommand_row(
         "getkeysinslot",
@@ -180,7 +190,12 @@ const MEMBERS: &[Subcommand] = &[
         &["REPLICATE <node-id>", "    Configure current node as replica to <node-id>."],
     ),
     subcommand_row("slaves", 3, peers::replicas, &[]),
-    subcommand_row("reset", -2, peers::reset, &["RESET [HARD|SOFT]", "    Reset current node (default: soft)."]),
+    subcommand_row(
+        "reset",
+        -2,
+        peers::reset,
+        &["RESET [HARD|SOFT]", "    Reset current node (default: soft)."],
+    ),
     subcommand_row(
         "saveconfig",
         2,

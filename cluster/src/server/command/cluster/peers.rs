@@ -41,7 +41,11 @@ pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     Ok(())
 }
 
-pub(super) fn forget(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn forget(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let bus = bus(context)?;
     let id = parse_name(args.at(2))?;
     bus.execute(|engine, now, _| engine.forget(id, now)).map_err(save_error)?.map_err(rejection_error)?;
@@ -50,7 +54,11 @@ pub(super) fn forget(context: &mut SessionContext<'_>, args: Args<'_>, reply: &m
 }
 
 /// `CLUSTER REPLICAS node`
-pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn replicas(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let id = parse_known_node(context, args)?;
     let bus = bus(context)?;
     let (clock, encrypted) = (bus.clock(), context.session.client.encrypted);
@@ -69,7 +77,11 @@ pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
 }
 
 /// `CLUSTER REPLICATE node`
-pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn replicate(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let bus = bus(context)?;
     let id = parse_name(args.at(2))?;
     if context.node.log.store().is_none() {
@@ -87,7 +99,11 @@ pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply:
 }
 
 /// `CLUSTER FAILOVER [FORCE|TAKEOVER]`
-pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn failover(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let bus = bus(context)?;
     if args.len() > 3 {
         return Err(subcommand::syntax_error("cluster", args.at(1)));
@@ -98,7 +114,9 @@ pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
         Some(_) if args.is(2, "takeover") => FailoverMode::TakeOver,
         Some(_) => return Err(CommandError::Syntax),
     };
-    bus.execute(|engine, now, rng| engine.fail_over(mode, now, rng)).map_err(save_error)?.map_err(rejection_error)?;
+    bus.execute(|engine, now, rng| engine.fail_over(mode, now, rng))
+        .map_err(save_error)?
+        .map_err(rejection_error)?;
     reply.ok();
     Ok(())
 }
@@ -115,7 +133,11 @@ pub(super) fn count_failure_reports(
     Ok(())
 }
 
-pub(super) fn bump_epoch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn bump_epoch(
+    context: &mut SessionContext<'_>,
+    _: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     match bus(context)?.execute(|engine, _, _| engine.bump_epoch()).map_err(save_error)? {
         BumpResult::To(epoch) => reply.simple(&format!("BUMPED {epoch}")),
         BumpResult::Still(epoch) => reply.simple(&format!("STILL {epoch}")),
@@ -130,18 +152,28 @@ pub(super) fn set_config_epoch(
 ) -> CommandResult {
     let bus = bus(context)?;
     let epoch = args.int(2)?;
-    bus.execute(|engine, _, _| engine.set_config_epoch(epoch)).map_err(save_error)?.map_err(rejection_error)?;
+    bus.execute(|engine, _, _| engine.set_config_epoch(epoch))
+        .map_err(save_error)?
+        .map_err(rejection_error)?;
     reply.ok();
     Ok(())
 }
 
-pub(super) fn save_config(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn save_config(
+    context: &mut SessionContext<'_>,
+    _: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     bus(context)?.save_config().map_err(save_error)?;
     reply.ok();
     Ok(())
 }
 
-pub(super) fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn reset(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let bus = bus(context)?;
     if args.len() > 3 {
         return Err(subcommand::syntax_error("cluster", args.at(1)));

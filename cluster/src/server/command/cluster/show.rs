@@ -89,7 +89,11 @@ pub(super) fn my_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
     Ok(())
 }
 
-pub(super) fn my_shard_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn my_shard_id(
+    context: &mut SessionContext<'_>,
+    _: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let id = bus(context)?.read(|engine| engine.topology().me().shard);
     reply.bulk(id.to_string().as_bytes());
     Ok(())
@@ -102,7 +106,8 @@ pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
         let runs = owner_ranges(engine);
         reply.array(runs.len());
         for (first, last, owner) in runs {
-            let replicas: Vec<_> = engine.topology().replicas(owner.id).filter(|m| m.is_reachable()).collect();
+            let replicas: Vec<_> =
+                engine.topology().replicas(owner.id).filter(|m| m.is_reachable()).collect();
             reply.array(3 + replicas.len());
             reply.int(i64::from(first.number()));
             reply.int(i64::from(last.number()));
@@ -163,7 +168,9 @@ fn write_shard(engine: &Engine, primary: &Member, preferred: EndpointType, reply
     reply.bulk(b"nodes");
     let copies: Vec<_> = [primary].into_iter().chain(engine.topology().replicas(primary.id)).collect();
     reply.array(copies.len());
-    copies.into_iter().for_each(|member| write_shard_node(member, engine.offset_of(member), preferred, reply));
+    copies
+        .into_iter()
+        .for_each(|member| write_shard_node(member, engine.offset_of(member), preferred, reply));
 }
 
 fn write_shard_node(member: &Member, offset: u64, preferred: EndpointType, reply: &mut Reply<'_>) {

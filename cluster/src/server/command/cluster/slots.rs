@@ -36,28 +36,49 @@ pub(super) fn add(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
     change(context, &slots, SlotOperation::Add, reply)
 }
 
-pub(super) fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn delete(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let slots = args.from(2).map(parse_slot).collect::<Result<Vec<_>, _>>()?;
     change(context, &slots, SlotOperation::Delete, reply)
 }
 
-pub(super) fn add_range(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn add_range(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let slots = parse_ranges(args, "cluster|addslotsrange")?;
     change(context, &slots, SlotOperation::Add, reply)
 }
 
-pub(super) fn delete_range(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn delete_range(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let slots = parse_ranges(args, "cluster|delslotsrange")?;
     change(context, &slots, SlotOperation::Delete, reply)
 }
 
-fn change(context: &SessionContext<'_>, slots: &[Slot], change: SlotOperation, reply: &mut Reply<'_>) -> CommandResult {
+fn change(
+    context: &SessionContext<'_>,
+    slots: &[Slot],
+    change: SlotOperation,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let ordered = bus(context)?.execute(|engine, _, _| {
         let mut set = SlotSet::new();
         for &slot in slots {
             match (change, engine.topology().owner(slot)) {
-                (SlotOperation::Add, Some(_)) => return Err(rejection_error(ClusterAdminError::Busy(slot.number()))),
-                (SlotOperation::Delete, None) => return Err(rejection_error(ClusterAdminError::Unassigned(slot.number()))),
+                (SlotOperation::Add, Some(_)) => {
+                    return Err(rejection_error(ClusterAdminError::Busy(slot.number())));
+                }
+                (SlotOperation::Delete, None) => {
+                    return Err(rejection_error(ClusterAdminError::Unassigned(slot.number())));
+                }
                 _ if !set.insert(slot) => {
                     return Err(CommandError::owned(format!("ERR Slot {slot} specified multiple times")));
                 }
@@ -87,7 +108,9 @@ pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
     }
     let with_node = |word: &str| args.is(3, word) && args.len() == 5;
     if args.is(3, "stable") && args.len() == 4 {
-        bus.execute(|engine, _, _| engine.set_slot_stable(slot)).map_err(save_error)?.map_err(rejection_error)?;
+        bus.execute(|engine, _, _| engine.set_slot_stable(slot))
+            .map_err(save_error)?
+            .map_err(rejection_error)?;
     } else if with_node("migrating") {
         send_to_engine(&bus, args.at(4), ClusterAdminError::Stranger, |engine, node| {
             check_not_streaming(context.node, slot)?;
@@ -113,7 +136,9 @@ pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
 /// Rejects a slot in an active or queued atomic migration, which would delete keys imported individually.
 fn check_not_streaming(node: &Node, slot: Slot) -> Result<(), ClusterAdminError> {
     let slots = [slot].into_iter().collect();
-    node.slot_migrations.first_overlap(&slots).map_or(Ok(()), |_| Err(ClusterAdminError::OnTheMove(slot.number())))
+    node.slot_migrations
+        .first_overlap(&slots)
+        .map_or(Ok(()), |_| Err(ClusterAdminError::OnTheMove(slot.number())))
 }
 
 /// `CLUSTER SETSLOT slot NODE to`
@@ -192,7 +217,7 @@ fn send_to_engine(
 ) -> CommandResult {
     let name = String::from_utf8_lossy(name).into_owned();
     let node: NodeId = name.parse().map_err(|_| rejection_error(unknown(name)))?;
-    bus.execute(|engine, _, _| send_to_engine(engine, node)).map_err(save_error)?.map_err(rejection_error)
+    bus.execute(|engine, _, _| order(engine, node)).map_err(save_error)?.map_err(rejection_error)
 }
 
 pub(super) fn flush(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
@@ -215,7 +240,11 @@ pub(super) fn keyslot(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
 ///
 /// redis-server counts those keys too, so `redis-cli --cluster fix` treats both nodes as owners and hides one
 /// node's keys. Keys left behind in an unmarked slot are counted so that `fix` finds them.
-pub(super) fn count_keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+pub(super) fn count_keys(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
     let number = args.int(2)?;
     let slot = slot_from_number(number).ok_or(CommandError::text("ERR Invalid slot"))?;
     let imports = bus(context)?.read(|engine| engine.topology().moves.importing.contains_key(&slot));

@@ -42,9 +42,17 @@ fn authenticate(context: &mut SessionContext<'_>, command: &[u8], user: &[u8], p
     let node = context.node;
     if !access::user(node, user).is_some_and(|user| user.accepts(password)) {
         let place = if context.in_transaction() { "multi" } else { "toplevel" };
-        let refusal =
-            DeniedAttempt { denied: DenialReason::Auth, context: place, object: command.to_vec(), user: user.to_vec() };
-        access::record(node, super::list::format_line(node, &context.session.client, context.clock.now_ms), refusal);
+        let refusal = DeniedAttempt {
+            denied: DenialReason::Auth,
+            context: place,
+            object: command.to_vec(),
+            user: user.to_vec(),
+        };
+        access::record(
+            node,
+            super::list::format_line(node, &context.session.client, context.clock.now_ms),
+            refusal,
+        );
         return Err(CommandError::text("WRONGPASS invalid username-password pair or user is disabled."));
     }
     access::log_in(node, context.session, user);

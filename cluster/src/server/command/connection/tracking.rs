@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::server::command::SessionContext;
-use crate::server::tracking::{TrackingMode, Tracking};
+use crate::server::tracking::{Tracking, TrackingMode};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 

@@ -9,7 +9,8 @@ use std::sync::LazyLock;
 
 use crate::command::Args;
 
-static FACTS: LazyLock<Vec<CommandMetadata>> = LazyLock::new(|| read(include_str!("commands.txt")).unwrap_or_default());
+static FACTS: LazyLock<Vec<CommandMetadata>> =
+    LazyLock::new(|| read(include_str!("commands.txt")).unwrap_or_default());
 
 /// COMMAND metadata for a command or subcommand (`config|get`).
 #[derive(Debug, Default)]

@@ -91,7 +91,12 @@ fn getuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
 
 /// Writes a map of a selector's rules plus `more` extra fields. `first` writes the fields that precede the
 /// rules.
-fn write_selector(selector: &Selector, more: usize, reply: &mut Reply<'_>, first: impl FnOnce(&mut Reply<'_>)) {
+fn write_selector(
+    selector: &Selector,
+    more: usize,
+    reply: &mut Reply<'_>,
+    first: impl FnOnce(&mut Reply<'_>),
+) {
     let mut fields = vec![
         ("commands", selector.command_rules()),
         ("keys", selector.key_rules()),
@@ -110,9 +115,11 @@ fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Res
     let names: Vec<&str> = match args.get(2) {
         None => CATEGORIES.to_vec(),
         Some(_) if args.len() > 3 => return Err(subcommand::syntax_error("acl", args.at(1))),
-        Some(category) if CATEGORIES.iter().any(|known| args.is(2, known)) => {
-            metadata::all().iter().filter(|facts| facts.is_in_category(category)).map(|facts| facts.name).collect()
-        }
+        Some(category) if CATEGORIES.iter().any(|known| args.is(2, known)) => metadata::all()
+            .iter()
+            .filter(|facts| facts.is_in_category(category))
+            .map(|facts| facts.name)
+            .collect(),
         Some(category) => {
             return Err(CommandError::owned(format!("ERR Unknown category '{}'", quoted(category))));
         }
@@ -144,12 +151,15 @@ fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let missing = |kind, at| CommandError::owned(format!("ERR {kind} '{}' not found", quoted(args.at(at))));
     let user = access::user(context.node, args.at(2)).ok_or_else(|| missing("User", 2))?;
     let (found, request) = (table::find(args.at(3)).ok_or_else(|| missing("Command", 3))?, args.after(3));
-    let facts = &metadata::all()[requirements::command(found, &request).ok_or_else(|| missing("Command", 3))?];
+    let facts =
+        &metadata::all()[requirements::command(found, &request).ok_or_else(|| missing("Command", 3))?];
     if request.len() > 1 && metadata::subcommands(facts.name).next().is_some() {
         return Err(missing("Command", 3));
     }
     let words = request.len() as i64;
-    if !found.spec.accepts_arity(request.len()) || words < facts.arity.abs() || facts.arity > 0 && words > facts.arity
+    if !found.spec.accepts_arity(request.len())
+        || words < facts.arity.abs()
+        || facts.arity > 0 && words > facts.arity
     {
         return Err(CommandError::Arity(facts.name.to_owned()));
     }

@@ -270,7 +270,8 @@ fn key_positions(request: &Args<'_>) -> Result<Vec<usize>> {
     }
     let mut keys = Vec::new();
     found.spec.keys.for_each_key(request, &mut |index| keys.push(index));
-    if keys.is_empty() && metadata::lookup(found.spec.name).is_some_and(|it| it.flags.contains(&"no_mandatory_keys"))
+    if keys.is_empty()
+        && metadata::lookup(found.spec.name).is_some_and(|it| it.flags.contains(&"no_mandatory_keys"))
     {
         return Ok(keys);
     }

@@ -30,7 +30,9 @@ fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
         _ => return Err(subcommand::syntax_error("hotkeys", args.at(1))),
     };
     if context.config.hot_keys_ratio == 0 {
-        return Err(CommandError::text("ERR hot key tracking is disabled: enable it with CONFIG SET hotkeys-sample-ratio 100"));
+        return Err(CommandError::text(
+            "ERR hot key tracking is disabled: enable it with CONFIG SET hotkeys-sample-ratio 100",
+        ));
     }
     let mut hot = context.node.hot_keys.list(context.config.hot_keys_ratio, context.clock.now_ms);
     hot.retain(|(key, _)| context.session.database.name_of(key).is_some());

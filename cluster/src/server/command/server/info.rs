@@ -168,7 +168,9 @@ fn memory(node: &Node) -> Vec<(String, String)> {
         "used_memory_scripts_human" => human_bytes(script_bytes + functions.len()),
     });
     if let Some(total) = system::total_memory_bytes() {
-        lines.extend(lines! { "total_system_memory" => total, "total_system_memory_human" => human_bytes(total) });
+        lines.extend(
+            lines! { "total_system_memory" => total, "total_system_memory_human" => human_bytes(total) },
+        );
     }
     lines
 }

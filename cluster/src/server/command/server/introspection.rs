@@ -89,7 +89,8 @@ pub fn lolwut(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 /// `enable-debug-command` does not allow this client, or the subcommand is unknown or fails.
 pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let is_local = context.session.client.peer.ip().to_canonical().is_loopback();
-    if !(context.config.debug_for == DebugAccess::All || context.config.debug_for == DebugAccess::Local && is_local)
+    if !(context.config.debug_for == DebugAccess::All
+        || context.config.debug_for == DebugAccess::Local && is_local)
     {
         return Err(CommandError::text(
             "ERR DEBUG command not allowed: set enable-debug-command and restart the node",

@@ -68,8 +68,7 @@ fn cancel(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 fn find(context: &SessionContext<'_>, id: &[u8]) -> Result<Arc<Invalidation>> {
-    const UNKNOWN: &str =
-        "NOTFOUND no such invalidation: it is only tracked by the node that started it, until that node \
+    const UNKNOWN: &str = "NOTFOUND no such invalidation: it is only tracked by the node that started it, until that node \
          restarts";
     context.node.invalidations.find(id).ok_or(CommandError::text(UNKNOWN))
 }

@@ -17,7 +17,7 @@ use crate::replication::feed::ReplicaState;
 use crate::replication::frame::{INCOMPLETE, LINK_VERSION};
 use crate::server::blocked::BlockedOn;
 use crate::server::command::SessionContext;
-use crate::topology::{CopyId, RunId, PrimaryAddress};
+use crate::topology::{CopyId, PrimaryAddress, RunId};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -80,7 +80,9 @@ async fn wait_for_promotion(node: Arc<Node>) -> Vec<u8> {
 /// Makes the node a replica. Returns the reply text.
 fn become_replica(node: &Node, source: PrimaryAddress) -> &'static str {
     let has_stopped = node.replication.link.lock().foreign.as_ref().is_some_and(|link| link.has_stopped);
-    if !has_stopped && matches!(node.replication.role(), ReplicationRole::Replica { source: now, .. } if now == source) {
+    if !has_stopped
+        && matches!(node.replication.role(), ReplicationRole::Replica { source: now, .. } if now == source)
+    {
         return "OK Already connected to specified master";
     }
     node.replication.follow(&node.keyspace, source);
@@ -274,7 +276,10 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
     line("connected_slaves", feeds.len().to_string());
     let config = node.config();
     if config.min_replicas_to_write > 0 && config.min_replicas_max_lag_s > 0 {
-        line("min_slaves_good_slaves", replication.feeds.count_good(config.min_replicas_max_lag_s).to_string());
+        line(
+            "min_slaves_good_slaves",
+            replication.feeds.count_good(config.min_replicas_max_lag_s).to_string(),
+        );
     }
     for (number, feed) in feeds.iter().enumerate() {
         let state = if feed.is_online() { "online" } else { "send_bulk" };
@@ -449,7 +454,8 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
             // Needed even when waiting only for replicas, since they only receive data written to a file.
             node.log.wait_durable(generation).await?;
             let enough = |feeds: &Feeds| {
-                feeds.count_durable(generation) as i64 >= replicas && (local == 0 || feeds.is_saved(generation))
+                feeds.count_durable(generation) as i64 >= replicas
+                    && (local == 0 || feeds.is_saved(generation))
             };
             feeds.wait_until(enough).await;
             Ok::<(), CommandError>(())

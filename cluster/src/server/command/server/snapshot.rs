@@ -74,7 +74,8 @@ fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> 
     if node.replication.is_partial() {
         return Err(CommandError::Loading);
     }
-    let mut writer = SnapshotWriter::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
+    let mut writer =
+        SnapshotWriter::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
     for (index, partition) in locked.into_iter().enumerate() {
         // The old owner still has all keys for a slot being imported.
         let is_here = |slot: &Slot| !node.slot_migrations.is_importing(*slot);

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::acl::acl_file::{self, UserTable};
-use crate::acl::user::{DEFAULT, AclUser};
+use crate::acl::user::{AclUser, DEFAULT};
 use crate::acl::users::is_stored;
 use crate::command::{Args, CommandError, Reply};
 use crate::keyspace::globals::Global;
@@ -19,7 +19,11 @@ pub(super) fn setuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
     let grammar = node.users.rule_context(&node.config());
     update_users(context, |stored| {
         let old = access::user(node, name);
-        let new = old.as_deref().cloned().unwrap_or_else(|| AclUser::new(name, grammar)).with_rules(&rules, grammar);
+        let new = old
+            .as_deref()
+            .cloned()
+            .unwrap_or_else(|| AclUser::new(name, grammar))
+            .with_rules(&rules, grammar);
         let new = new.map_err(|error| CommandError::owned(format!("ERR {error}")))?;
         Ok(if old.as_deref() == Some(&new) { stored.to_vec() } else { node.users.stored_with(stored, &new) })
     })?;
@@ -133,7 +137,7 @@ fn update_users(context: &mut SessionContext<'_>, change: impl FnOnce(&[u8]) -> 
     let node = context.node;
     if node.replication.is_replica() {
         let stored = node.keyspace.globals.get(Global::Users);
-        return if *update_users(&stored)? == *stored { Ok(()) } else { Err(CommandError::text(ON_REPLICA)) };
+        return if *change(&stored)? == *stored { Ok(()) } else { Err(CommandError::text(ON_REPLICA)) };
     }
     // During a handover, the primary has already sent its final log offset to the replica.
     if node.clients.current_pause().is_some() {

@@ -17,7 +17,7 @@ use crate::i18n::{msgid, tr, tr_dynamic, trn};
 use crate::sheet::axis::Axis;
 use crate::sheet::binding::Binding;
 use crate::sheet::chart_dialog::{self, kind_name};
-use crate::sheet::chart_view::{ChartEvent, ChartView, ChartContent};
+use crate::sheet::chart_view::{ChartContent, ChartEvent, ChartView};
 use crate::sheet::selection::{Position, Selection};
 use crate::ui::accessible::named;
 use crate::ui::pixels::Pixels;
@@ -73,7 +73,8 @@ impl Binding {
     pub(crate) fn show_charts(self: &Rc<Self>) {
         let Some(overlay) = self.charts.overlay.borrow().clone() else { return };
         let charts = self.with_sheet(|_, sheet| {
-            let place = |(id, chart): (&str, &Chart)| (id.to_owned(), (chart.anchor_position(sheet), chart.clone()));
+            let place =
+                |(id, chart): (&str, &Chart)| (id.to_owned(), (chart.anchor_position(sheet), chart.clone()));
             sheet.charts().map(place).collect::<BTreeMap<_, _>>()
         });
         let charts = charts.unwrap_or_default();

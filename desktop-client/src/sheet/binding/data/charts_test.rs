@@ -10,8 +10,9 @@ use crate::ui::testing::{on_display, wait_for};
 /// Every chart's image, or `None` if any is missing.
 fn chart_images(fixture: &SheetFixture) -> Option<Vec<gdk::Texture>> {
     let shown = fixture.binding.charts.shown.borrow();
-    let picture =
-        |shown: &DisplayedChart| if let ChartContent::Picture(made) = shown.view.content() { Some(made) } else { None };
+    let picture = |shown: &DisplayedChart| {
+        if let ChartContent::Picture(made) = shown.view.content() { Some(made) } else { None }
+    };
     shown.values().map(picture).collect()
 }
 
@@ -37,7 +38,9 @@ fn chart_reflects_all_edits_and_moves_with_keyboard() {
         fixture.remote_type_into("B1", "8");
         fixture.sync_from_ben();
         fixture.recalculate();
-        wait_for("the picture is a new one", || chart_images(&fixture).is_some_and(|now| Some(now) != before));
+        wait_for("the picture is a new one", || {
+            chart_images(&fixture).is_some_and(|now| Some(now) != before)
+        });
 
         let id = fixture.binding.charts.shown.borrow().keys().next().cloned().unwrap();
         fixture.binding.chart_event(&id, ChartEvent::Step(Direction::Down));

@@ -132,7 +132,10 @@ impl Binding {
     /// Opens the active cell's drop-down. The chosen item is entered into the cell.
     pub(crate) fn open_dropdown(self: &Rc<Self>) {
         self.end_typing();
-        let Some(DropdownList { mut words, .. }) = self.active_dropdown().filter(|_| self.editable.get()) else { return };
+        let Some(DropdownList { mut words, .. }) = self.active_dropdown().filter(|_| self.editable.get())
+        else {
+            return;
+        };
         let more = words.len().saturating_sub(LISTED_MAX);
         words.truncate(LISTED_MAX);
         let (at, sheet) = (self.selection().active, self.shown.borrow().clone());

@@ -8,7 +8,7 @@ use relm4::{adw, gtk};
 use rustidocs_calc::Values;
 use rustidocs_calc::view::sort::SortKey;
 use rustidocs_editor::table_command::{SortBy, TypedCondition};
-use rustidocs_editor::{Operation, CommandRejection, TableOperation};
+use rustidocs_editor::{CommandRejection, Operation, TableOperation};
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{Axis, CellRange, Condition, Sheet};
@@ -18,7 +18,7 @@ use crate::i18n::{msgid, tr};
 use crate::sheet::binding::Binding;
 use crate::sheet::filter_popover::{self, ColumnFilter};
 use crate::sheet::grid::decorations::FilterHeader;
-use crate::sheet::grid::{DimensionEvent, GridPart, DisplayCell};
+use crate::sheet::grid::{DimensionEvent, DisplayCell, GridPart};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::sort_dialog::{self, SortTable};
 

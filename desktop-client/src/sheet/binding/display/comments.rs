@@ -26,7 +26,7 @@ impl Binding {
 }
 
 impl CommentTarget for Rc<Binding> {
-    fn selected(&self) -> Option<CommentAnchor> {
+    fn selection_anchor(&self) -> Option<CommentAnchor> {
         self.flush_before_close();
         let at = self.selection().active;
         self.with_sheet(|workbook, sheet| CellAnchor::new(workbook, sheet, at))?.map(CommentAnchor::Cell)

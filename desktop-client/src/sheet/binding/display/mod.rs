@@ -3,8 +3,8 @@
 //! - [`show`]: fills the grid. [`accessibility`]: describes it to screen readers. [`summary`]: the status bar.
 //! - [`peers`]: other users' selections. [`comments`]: marks cells that have comments.
 
-pub(crate) mod comments;
 pub(crate) mod accessibility;
+pub(crate) mod comments;
 pub(crate) mod peers;
 pub(crate) mod show;
 pub(crate) mod summary;

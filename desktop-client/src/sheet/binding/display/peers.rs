@@ -26,13 +26,16 @@ impl Binding {
     pub(crate) fn show_peers(self: &Rc<Self>) {
         let peers = self.peers.borrow();
         let mut shown = self
-            .with_sheet(|_, sheet| peers.iter().filter_map(|peer| peer_selection(sheet, peer)).collect::<Vec<_>>())
+            .with_sheet(|_, sheet| {
+                peers.iter().filter_map(|peer| peer_selection(sheet, peer)).collect::<Vec<_>>()
+            })
             .unwrap_or_default();
         drop(peers);
         for peer in &mut shown {
             let known = |model: &grid::Model| {
-                let stands =
-                    |known: &&grid::PeerSelection| known.client == peer.client && known.selection == peer.selection;
+                let stands = |known: &&grid::PeerSelection| {
+                    known.client == peer.client && known.selection == peer.selection
+                };
                 model.peers.iter().find(stands).map(|known| known.named)
             };
             peer.named = self.parts.grid.read(known).unwrap_or_else(|| {
@@ -51,7 +54,8 @@ impl Binding {
         glib::timeout_add_local_once(NAME_SHOWN, move || {
             let Some(binding) = binding.upgrade() else { return };
             binding.parts.grid.update(|model| {
-                let stands = |peer: &&mut grid::PeerSelection| peer.client == client && peer.selection == selection;
+                let stands =
+                    |peer: &&mut grid::PeerSelection| peer.client == client && peer.selection == selection;
                 model.peers.iter_mut().filter(stands).for_each(|peer| peer.named = false);
             });
         });

@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
-use rustidocs_sheet::{CellKey, CellRange, WorkbookChange, Dimension, Sheet, SheetId};
+use rustidocs_sheet::{CellKey, CellRange, Dimension, Sheet, SheetId, WorkbookChange};
 
 use crate::sheet::axis::Axis;
 use crate::sheet::binding::{Binding, BindingEvent};
@@ -75,10 +75,14 @@ impl Binding {
             match change {
                 WorkbookChange::Sheets | WorkbookChange::Names => sheets = true,
                 WorkbookChange::Dimension(sheet) if *sheet == shown => lines = true,
-                WorkbookChange::Cells(sheet, keys) | WorkbookChange::Styles(sheet, Some(keys)) if *sheet == shown => {
+                WorkbookChange::Cells(sheet, keys) | WorkbookChange::Styles(sheet, Some(keys))
+                    if *sheet == shown =>
+                {
                     cells.extend(keys)
                 }
-                WorkbookChange::Styles(sheet, None) | WorkbookChange::Merges(sheet) if *sheet == shown => whole = true,
+                WorkbookChange::Styles(sheet, None) | WorkbookChange::Merges(sheet) if *sheet == shown => {
+                    whole = true
+                }
                 _ => {}
             }
         }

@@ -126,7 +126,11 @@ impl Binding {
     }
 
     /// Runs an action now or once the document is returned, provided its cells have not moved.
-    pub(crate) fn when_idle(self: &Rc<Self>, places: OrderSnapshot, act: impl FnOnce(&Rc<Binding>) + 'static) {
+    pub(crate) fn when_idle(
+        self: &Rc<Self>,
+        places: OrderSnapshot,
+        act: impl FnOnce(&Rc<Binding>) + 'static,
+    ) {
         if self.is_busy() {
             self.background.waiting.borrow_mut().push_back((places, Box::new(act)));
         } else {

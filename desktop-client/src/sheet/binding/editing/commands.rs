@@ -7,10 +7,10 @@ use relm4::gtk;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::users::AccessRole;
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_editor::{CommandNotice, Operation, CommandOutcome, CommandRejection, EditorUser, apply};
+use rustidocs_editor::{CommandNotice, CommandOutcome, CommandRejection, EditorUser, Operation, apply};
 use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::document::changes::PARTIAL;
-use rustidocs_sheet::{SheetEdit, EditError, Selection, SheetId};
+use rustidocs_sheet::{EditError, Selection, SheetEdit, SheetId};
 
 use super::background::OrderSnapshot;
 use crate::i18n::{interpolate, tr, trn};
@@ -91,7 +91,12 @@ impl Binding {
         }
         let (mut user, values) = (EditorUser { seen, ..self.user() }, self.latest_values());
         let mut replica = self.replica.borrow_mut();
-        apply(replica.document().ok_or(EditError::Broken(EnginePanic))?, &values, &mut user, operation.on(sheet))
+        apply(
+            replica.document().ok_or(EditError::Broken(EnginePanic))?,
+            &values,
+            &mut user,
+            operation.on(sheet),
+        )
     }
 
     /// Publishes a command's edit and shows its effects.
@@ -127,7 +132,9 @@ impl Binding {
         EditorUser {
             role: if self.editable.get() { AccessRole::Write } else { AccessRole::Read },
             context: *self.replica.borrow().workbook().input_context(),
-            selected: self.with_sheet(|_, sheet| SelectedCells::from_selection(sheet, self.selection())).flatten(),
+            selected: self
+                .with_sheet(|_, sheet| SelectedCells::from_selection(sheet, self.selection()))
+                .flatten(),
             own_filters: self.own_filters.borrow().clone(),
             clipboard: self.copied.borrow().clone(),
             ..EditorUser::writer(&self.person.borrow())
@@ -182,7 +189,9 @@ fn notice_message(notice: CommandNotice) -> Option<String> {
             count,
             count
         ),
-        CommandNotice::Unlisted => tr("The value was entered, but it isn’t in this cell’s dropdown list.").into(),
+        CommandNotice::Unlisted => {
+            tr("The value was entered, but it isn’t in this cell’s dropdown list.").into()
+        }
         CommandNotice::Extended(total) => interpolate(
             tr("The total in {cell} now includes the new value. Undo to leave it out."),
             &[("cell", &total.name())],

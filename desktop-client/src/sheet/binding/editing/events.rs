@@ -47,7 +47,8 @@ impl Binding {
         self.parts.bar.return_focus_to(&self.parts.grid);
         let binding = Rc::downgrade(self);
         let keys = Rc::downgrade(self);
-        let take = move |key, modifiers| keys.upgrade().is_some_and(|keys| keys.intercept_key(key, modifiers));
+        let take =
+            move |key, modifiers| keys.upgrade().is_some_and(|keys| keys.intercept_key(key, modifiers));
         self.parts.editor.connect_outcome(self.parts.bar.content(), take, move |outcome| {
             if let Some(binding) = binding.upgrade() {
                 binding.handle_edit_outcome(outcome);
@@ -71,7 +72,9 @@ impl Binding {
             GridEvent::Viewport => self.fill(false),
             GridEvent::Edit(typed) => self.begin_typing(typed.as_deref()),
             GridEvent::Jump { direction, extend } => self.jump(direction, extend),
-            GridEvent::End { last_row, extend } => self.parts.grid.select_end(self.used_extent(), last_row, extend),
+            GridEvent::End { last_row, extend } => {
+                self.parts.grid.select_end(self.used_extent(), last_row, extend)
+            }
             GridEvent::Clear => self.run_on_all(|range| Operation::Clear { range }),
             GridEvent::Now(is_time) => {
                 let text =
@@ -97,8 +100,9 @@ impl Binding {
             GridEvent::Dimension(event) => self.dimension_event(event),
             GridEvent::NewSheet => self.tab_event(TabEvent::Add),
             GridEvent::OtherSheet(by) => {
-                let places =
-                    std::iter::successors(Some(self.tab_index()), |place| place.checked_add_signed(by as isize));
+                let places = std::iter::successors(Some(self.tab_index()), |place| {
+                    place.checked_add_signed(by as isize)
+                });
                 let mut sheets = places.skip(1).map_while(|place| Some((place, self.sheet_at(place)?.0)));
                 let next = sheets.find(|(_, id)| self.replica.borrow().workbook().is_visible(id));
                 next.into_iter().for_each(|(place, _)| self.switch_to_tab(place));

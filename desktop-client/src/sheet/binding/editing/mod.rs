@@ -3,9 +3,9 @@
 //! - [`events`]: builds commands. [`commands`]: passes them to the editor. [`background`]: runs slow ones.
 //! - [`typing`]: editing one cell. [`clipboard`]: the clipboard. [`values`]: waits for formula results.
 
-pub(crate) mod events;
 pub(crate) mod background;
-pub(crate) mod commands;
 pub(crate) mod clipboard;
+pub(crate) mod commands;
+pub(crate) mod events;
 pub(crate) mod typing;
 pub(crate) mod values;

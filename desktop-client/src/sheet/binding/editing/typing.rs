@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_editor::{CellRef, Index, Operation, CommandRejection};
+use rustidocs_editor::{CellRef, CommandRejection, Index, Operation};
 use rustidocs_sheet::{CellKey, EditError, SheetId};
 
 use super::background::{NOT_DONE, OrderSnapshot};
@@ -67,10 +67,9 @@ impl Binding {
                 if !self.point_at_next(way, extend) && self.commit() {
                     self.return_to_edited_cell(home);
                     self.focus();
-                    let moved = self
-                        .parts
-                        .grid
-                        .read(|model| model.merges.move_selection(model.selection, way, 1, false, model.size()));
+                    let moved = self.parts.grid.read(|model| {
+                        model.merges.move_selection(model.selection, way, 1, false, model.size())
+                    });
                     self.parts.grid.select(self.parts.grid.visible_from(moved, way, false));
                 }
             }
@@ -171,7 +170,8 @@ impl Binding {
     fn store_later(self: &Rc<Self>, typed: String) {
         let Some((sheet, key)) = self.target.borrow().clone() else { return };
         // Only formulas refer to cells by position.
-        let places = if typed.trim_start().starts_with('=') { self.full_order_snapshot() } else { OrderSnapshot::ANY };
+        let places =
+            if typed.trim_start().starts_with('=') { self.full_order_snapshot() } else { OrderSnapshot::ANY };
         let seen = self.seen.borrow().clone();
         self.end_edit();
         self.when_idle(OrderSnapshot::ANY, move |binding| {
@@ -183,7 +183,9 @@ impl Binding {
             let edited = match at {
                 _ if !binding.editable.get() => Err(tr(NOT_DONE).to_owned()),
                 None => Err(tr(DELETED).to_owned()),
-                Some(_) if !binding.is_order_unchanged(&places) => Err(rejection_message(&EditError::Moved.into())),
+                Some(_) if !binding.is_order_unchanged(&places) => {
+                    Err(rejection_message(&EditError::Moved.into()))
+                }
                 Some(at) => binding
                     .run_as_seen(&sheet, Operation::Type { at, text: typed.clone() }, seen)
                     .inspect_err(|error| {

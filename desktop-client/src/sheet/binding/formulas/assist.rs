@@ -6,7 +6,7 @@ use gtk::gdk::{Key, ModifierType};
 use gtk::pango;
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_sheet::formula::functions::{FUNCTIONS, Function, CaretContext, context_at_caret};
+use rustidocs_sheet::formula::functions::{CaretContext, FUNCTIONS, Function, context_at_caret};
 use rustidocs_sheet::formula::references::{ReferenceHighlight, reference_highlights, toggle_absolute};
 
 use crate::sheet::binding::Binding;

@@ -4,7 +4,7 @@
 //!   cells.
 //! - [`assist`]: highlighting and autocomplete. [`errors`]: explains error values.
 
-pub(crate) mod errors;
-pub(crate) mod tracking;
 pub(crate) mod assist;
+pub(crate) mod errors;
 pub(crate) mod pointing;
+pub(crate) mod tracking;

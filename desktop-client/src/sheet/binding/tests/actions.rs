@@ -172,7 +172,8 @@ fn style_toggles_off_when_active_cell_has_it() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "x");
-        let bold = |fixture: &SheetFixture| fixture.rendered_cell("A1").map(|shown| (shown.bold, shown.italic));
+        let bold =
+            |fixture: &SheetFixture| fixture.rendered_cell("A1").map(|shown| (shown.bold, shown.italic));
         fixture.emit(GridEvent::Bold);
         fixture.emit(GridEvent::Italic);
         assert_eq!(bold(&fixture), Some((true, true)));

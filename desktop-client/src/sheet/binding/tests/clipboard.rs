@@ -65,7 +65,10 @@ fn cut_cells_stay_until_pasted_and_references_follow() {
             fixture.sync_to_ben();
             fixture.remote_input("B6") == "=A6*3"
         });
-        assert_eq!((fixture.remote_input("B4"), fixture.remote_input("C1")), ("=A4*3".into(), "=B4+1".into()));
+        assert_eq!(
+            (fixture.remote_input("B4"), fixture.remote_input("C1")),
+            ("=A4*3".into(), "=B4+1".into())
+        );
         fixture.emit(GridEvent::Undo);
         fixture.emit(GridEvent::Undo);
         fixture.recalculate();
@@ -97,7 +100,10 @@ fn cells_from_other_apps_paste_with_exact_values() {
         wait_for("the clipboard is read", || fixture.text("C2") == "14.02.2026");
         assert_eq!(fixture.text("B2"), "1,234.57");
         fixture.sync_to_ben();
-        assert_eq!((fixture.remote_input("B2"), fixture.remote_input("C2")), ("1234.567".into(), "02/14/2026".into()));
+        assert_eq!(
+            (fixture.remote_input("B2"), fixture.remote_input("C2")),
+            ("1234.567".into(), "02/14/2026".into())
+        );
     });
 }
 
@@ -169,7 +175,10 @@ fn each_user_types_and_sees_values_in_own_locale() {
         fixture.select(Selection::cell(at("B1")));
         assert_eq!(fixture.bar(), "14.05.2026");
         fixture.sync_to_ben();
-        assert_eq!((fixture.remote_input("A1"), fixture.remote_input("B1")), ("1234.5".into(), "05/14/2026".into()));
+        assert_eq!(
+            (fixture.remote_input("A1"), fixture.remote_input("B1")),
+            ("1234.5".into(), "05/14/2026".into())
+        );
 
         // An edit that changes nothing sends nothing.
         fixture.emit(GridEvent::Edit(None));

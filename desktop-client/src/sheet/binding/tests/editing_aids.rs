@@ -128,7 +128,10 @@ fn shows_notes_and_restricts_input_to_dropdown_items() {
         assert_eq!(fixture.description(), "B2: empty; note: Ben: Really?");
         fixture.begin_edit("pine");
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
-        assert_eq!((fixture.take_messages().len(), fixture.bar(), fixture.active()), (1, "pine".into(), at("B2")));
+        assert_eq!(
+            (fixture.take_messages().len(), fixture.bar(), fixture.active()),
+            (1, "pine".into(), at("B2"))
+        );
         fixture.replace_text("oak");
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         assert_eq!((fixture.text("B2"), fixture.active()), ("oak".into(), at("B3")));

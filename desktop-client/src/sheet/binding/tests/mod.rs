@@ -2,8 +2,8 @@
 
 mod actions;
 mod background;
-mod editing_aids;
 mod clipboard;
+mod editing_aids;
 mod peers;
 mod pointing;
 mod random;

@@ -13,7 +13,12 @@ use crate::ui::testing::{on_display, wait_for};
 
 /// Ben with this selection, as Ana's session reports him.
 fn ben(selection: Value) -> Peer {
-    Peer { client: 2, person: Collaborator::new("Ben", None), caret: None, state: json!({ SHEET: selection }) }
+    Peer {
+        client: 2,
+        person: Collaborator::new("Ben", None),
+        caret: None,
+        state: json!({ SHEET: selection }),
+    }
 }
 
 /// Ben with one cell selected on the first sheet, given by row and column id.

@@ -8,7 +8,7 @@ use rustidocs_sheet::{Axis, CellRange};
 
 use crate::sheet::binding::testing::{SheetFixture, at};
 use crate::sheet::cell_editor::CellEditOutcome;
-use crate::sheet::grid::{GridEvent, DisplayCell};
+use crate::sheet::grid::{DisplayCell, GridEvent};
 use crate::sheet::selection::{Direction, Position, Selection};
 use crate::ui::testing::{on_display, settle};
 
@@ -72,7 +72,9 @@ fn apply_step(fixture: &mut SheetFixture, step: Step) {
         Step::Commit if fixture.binding.parts.editor.is_editing() => {
             fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         }
-        Step::Cancel if fixture.binding.parts.editor.is_editing() => fixture.end_edit(CellEditOutcome::Cancel),
+        Step::Cancel if fixture.binding.parts.editor.is_editing() => {
+            fixture.end_edit(CellEditOutcome::Cancel)
+        }
         Step::Commit | Step::Cancel => {}
         Step::Clear => fixture.emit(GridEvent::Clear),
         Step::Bold => fixture.emit(GridEvent::Bold),

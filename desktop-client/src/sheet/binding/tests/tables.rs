@@ -39,7 +39,8 @@ fn sorts_table_and_filters_only_for_local_user() {
         fixture.emit(GridEvent::Dimension(DimensionEvent::Filter));
         let young = Some(TypedCondition::Less("28".into()));
         fixture.binding.set_condition(1, young, false);
-        let size = |fixture: &SheetFixture, row| fixture.binding.parts.grid.read(|model| model.rows.size(row));
+        let size =
+            |fixture: &SheetFixture, row| fixture.binding.parts.grid.read(|model| model.rows.size(row));
         assert_eq!((size(&fixture, 1), size(&fixture, 2) > 0.0), (0.0, true));
         assert_eq!(fixture.sync_to_ben().0, 0, "the others see all rows");
         fixture.binding.run_table(TableOperation::ShowAll);
@@ -54,7 +55,8 @@ fn group_collapses_for_everyone_and_selection_moves_out() {
         fixture.select(range("A2", "A3"));
         fixture.emit(GridEvent::Dimension(DimensionEvent::Group(true)));
         fixture.emit(GridEvent::Dimension(DimensionEvent::Collapse(None, true)));
-        let size = |fixture: &SheetFixture, row| fixture.binding.parts.grid.read(|model| model.rows.size(row));
+        let size =
+            |fixture: &SheetFixture, row| fixture.binding.parts.grid.read(|model| model.rows.size(row));
         assert_eq!((size(&fixture, 1), size(&fixture, 2), fixture.active()), (0.0, 0.0, at("A4")));
         fixture.sync_to_ben();
         let hidden = |fixture: &SheetFixture| fixture.ben.workbook().sheets()[0].rows().collapsed().count();

@@ -41,7 +41,10 @@ fn escape_keeps_previous_content() {
         fixture.sync_to_ben();
         fixture.begin_edit("typed over");
         fixture.end_edit(CellEditOutcome::Cancel);
-        assert_eq!((fixture.text("B2"), fixture.bar(), fixture.sync_to_ben().0), ("kept".into(), "kept".into(), 0));
+        assert_eq!(
+            (fixture.text("B2"), fixture.bar(), fixture.sync_to_ben().0),
+            ("kept".into(), "kept".into(), 0)
+        );
     });
 }
 
@@ -61,7 +64,10 @@ fn text_exceeding_entry_limit_is_never_truncated() {
         fixture.type_into("A2", &long);
         assert_eq!(fixture.take_messages(), ["This change is too large."]);
         fixture.sync_to_ben();
-        assert_eq!((fixture.remote_input("A1"), fixture.remote_input("A2")), (long[..30].into(), String::new()));
+        assert_eq!(
+            (fixture.remote_input("A1"), fixture.remote_input("A2")),
+            (long[..30].into(), String::new())
+        );
     });
 }
 
@@ -254,7 +260,10 @@ fn rejected_formula_shows_reason_and_stays_open() {
         fixture.begin_edit(&hostile);
         fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         assert_eq!(fixture.take_messages().len(), 1);
-        assert_eq!((fixture.bar(), fixture.active(), fixture.sync_to_ben().0), (hostile.clone(), at("A1"), 0));
+        assert_eq!(
+            (fixture.bar(), fixture.active(), fixture.sync_to_ben().0),
+            (hostile.clone(), at("A1"), 0)
+        );
         fixture.replace_text("=1+1");
         fixture.end_edit(CellEditOutcome::Commit(None));
         fixture.recalculate();

@@ -5,7 +5,7 @@ use rustidocs_sheet::Axis;
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::grid::outline::OutlineGroup;
 
-use super::super::overlays::LEVEL_WIDTH;
+use super::super::decorations::LEVEL_WIDTH;
 use super::super::model::{HEADER_HEIGHT, Model, ROW_HEIGHT};
 use super::{Colors, GridFrame, Pane, fill, outline};
 use crate::sheet::grid::DimensionEvent;
@@ -75,7 +75,8 @@ impl GridFrame<'_> {
             Axis::Row => fill(snapshot, &colors.header_text, across, along, thick, long),
             Axis::Col => fill(snapshot, &colors.header_text, along, across, long, thick),
         };
-        let is_near = |group: &OutlineGroup| group.first <= pane.lines.end && pane.lines.start <= group.last + 1;
+        let is_near =
+            |group: &OutlineGroup| group.first <= pane.lines.end && pane.lines.start <= group.last + 1;
         for Button { group, along, across } in
             self.model.group_buttons(axis).filter(|button| is_near(&button.group))
         {

@@ -7,7 +7,7 @@ use relm4::gtk::prelude::*;
 use relm4::gtk::{gdk, graphene, gsk, pango};
 use rustidocs_sheet as sheet;
 
-use super::{Colors, GridFrame, HEADER_HEIGHT, fill, blend, outline, rectangle, with_alpha};
+use super::{Colors, GridFrame, HEADER_HEIGHT, blend, fill, outline, rectangle, with_alpha};
 use crate::sheet::colors;
 use crate::sheet::grid::model::ARROW_WIDTH;
 use crate::sheet::selection::{Position, Selection};
@@ -48,7 +48,8 @@ impl GridFrame<'_> {
         let notes = self.model.notes.range(seen.clone()).map(|(at, _)| (at, true));
         for (at, is_note) in notes.chain(self.model.commented.range(seen).map(|at| (at, false))) {
             let merged = merges.iter().find(|range| range.contains((at.row, at.col)));
-            let (x, y, width, height) = self.range_rect(merged.copied().unwrap_or(sheet::CellRange::cell(*at)));
+            let (x, y, width, height) =
+                self.range_rect(merged.copied().unwrap_or(sheet::CellRange::cell(*at)));
             if width <= 0.0 || height <= 0.0 {
                 // A hidden cell's indicator would overlap its neighbor.
                 continue;

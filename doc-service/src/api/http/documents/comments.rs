@@ -12,7 +12,7 @@ use utoipa::IntoParams;
 
 use super::DocumentPath;
 use crate::api::http::HttpError;
-use crate::auth::{Claims, AccessDenied, AccessRole};
+use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::comments::CommentContext;
 
@@ -42,7 +42,8 @@ pub(crate) async fn list(
     id: &DocumentId,
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let review = CommentContext { replicas, id, claims, role: replicas.service().auth.role(claims, id).await? };
+    let review =
+        CommentContext { replicas, id, claims, role: replicas.service().auth.role(claims, id).await? };
     let ThreadsQuery { known, places, name } = Query::try_from_uri(&parts.uri)?.0;
     let list = review.list(known.as_deref(), name.as_deref(), places.unwrap_or(true)).await?;
     Ok(Json(list).into_response())

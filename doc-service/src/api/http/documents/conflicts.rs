@@ -11,7 +11,7 @@ use super::content::response;
 use super::excerpts::WorkbookRequest;
 use crate::api::http::HttpError;
 use crate::replica::calls::ApiCall;
-use crate::replica::calls::call::{ReadOp, ApiTask};
+use crate::replica::calls::call::{ApiTask, ReadOp};
 
 /// Query parameters.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -27,7 +27,9 @@ struct ListQuery {
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
     params(DocumentPath, ListQuery),
     responses((status = 200, description = "The list of conflicts.", body = Conflicts)))]
-pub(crate) async fn list(WorkbookRequest { replicas, claims, id, parts }: WorkbookRequest<'_>) -> Result<Response, HttpError> {
+pub(crate) async fn list(
+    WorkbookRequest { replicas, claims, id, parts }: WorkbookRequest<'_>,
+) -> Result<Response, HttpError> {
     let ListQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
     let call = ApiCall::new(claims, locale.as_deref(), ApiTask::Read(ReadOp::Conflicts))?;
     Ok(response(replicas.call(id, call).await?))

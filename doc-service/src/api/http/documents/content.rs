@@ -29,13 +29,13 @@ use super::upload::Binary;
 use super::versions::{self, VersionPath};
 use super::{comments, events, export};
 use crate::api::http::{Caller, HttpError};
-use crate::auth::{Claims, AccessRole};
+use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
-use crate::replica::calls::call::{Idempotency, ReadOp, Rendering, ApiTask, WriteOp};
+use crate::replica::calls::call::{ApiTask, Idempotency, ReadOp, Rendering, WriteOp};
 use crate::replica::calls::schemas::{
     AnyCommand, CommandResult, CommandResults, NewRows, NewValues, RangeValues, ReplaceResult,
 };
-use crate::replica::calls::{CallResponse, ApiCall, Problem};
+use crate::replica::calls::{ApiCall, CallResponse, Problem};
 
 /// The document subresource that a path refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -272,10 +272,14 @@ async fn dispatch(
         Resource::Excerpt(range) => {
             return excerpts::cells(asked, RangePath { range: decode_segment(range)? }).await;
         }
-        Resource::Content if role == AccessRole::Read => return read_content(replicas, &claims, &id, &parts).await,
+        Resource::Content if role == AccessRole::Read => {
+            return read_content(replicas, &claims, &id, &parts).await;
+        }
         Resource::Conflicts => return super::conflicts::list(asked).await,
         Resource::Charts => return excerpts::charts(asked).await,
-        Resource::Chart(chart) => return excerpts::chart(asked, ChartPath { chart: decode_segment(chart)? }).await,
+        Resource::Chart(chart) => {
+            return excerpts::chart(asked, ChartPath { chart: decode_segment(chart)? }).await;
+        }
         Resource::Pictures => return images::add(service, &claims, &id, body).await,
         Resource::Picture(name) => return images::read(service, &id, ImagePath { name }).await,
         Resource::Versions if parts.method.is_safe() => {
@@ -299,7 +303,8 @@ async fn dispatch(
         read_values(RangePath { range: decode_segment(range)? }, &parts)?
     } else {
         let bytes_max = if resource == Resource::Content { FILE_BYTES_MAX } else { PROGRAM_JSON_BYTES_MAX };
-        let length = header_str(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
+        let length =
+            header_str(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
         if length.is_none_or(|length: usize| length > HTTP_BODY_BYTES_MAX) {
             // Large queued bodies could exhaust memory.
             _place = Some(service.files.acquire(claims.holder()).await);
@@ -311,13 +316,19 @@ async fn dispatch(
         service.auth.require_role(&claims, &id, role).await?;
         sent = body.clone();
         match resource {
-            Resource::Values(range) => write_values(RangePath { range: decode_segment(range)? }, &parts, &body)?,
+            Resource::Values(range) => {
+                write_values(RangePath { range: decode_segment(range)? }, &parts, &body)?
+            }
             Resource::Rows => append_rows(&parts, &body)?,
             Resource::Edits => edit(&parts, &body)?,
             _ => write_content(&parts, body)?,
         }
     };
-    let call = WriteConditions::from_parts(&parts)?.apply_to(ApiCall::new(&claims, locale.as_deref(), task)?, &parts, &sent)?;
+    let call = WriteConditions::from_parts(&parts)?.apply_to(
+        ApiCall::new(&claims, locale.as_deref(), task)?,
+        &parts,
+        &sent,
+    )?;
     Ok(response(replicas.call(&id, call).await?))
 }
 
@@ -344,7 +355,8 @@ async fn read_content(
 ) -> Result<Response, HttpError> {
     let (formats, ReadContentQuery { sheet, locale, .. }) = negotiate_content(parts)?;
     let call = ApiCall::new(claims, None, ApiTask::Read(ReadOp::Content(formats, sheet)))?;
-    let CallResponse { revision, body } = replicas.call(id, WriteConditions::from_parts(parts)?.apply_to(call, parts, &[])?).await?;
+    let CallResponse { revision, body } =
+        replicas.call(id, WriteConditions::from_parts(parts)?.apply_to(call, parts, &[])?).await?;
     Ok((etag(revision), export::respond(replicas, claims, id, body, locale.as_deref(), None).await?)
         .into_response())
 }

@@ -26,8 +26,8 @@ use crate::api::http::caller::bearer;
 use crate::api::http::websocket::{accept, reject_socket};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::rate::RateLimiter;
-use crate::api::sockets::socket::{self, read_error_reason, authorize, close_gracefully};
-use crate::auth::{Authorization, AccessRole};
+use crate::api::sockets::socket::{self, authorize, close_gracefully, read_error_reason};
+use crate::auth::{AccessRole, Authorization};
 use crate::replica::Replicas;
 use crate::replica::calls::{ApiCall, Problem};
 use crate::replica::events::EventFollower;
@@ -118,7 +118,8 @@ async fn sse_response(
     authorization: Authorization,
     after: Option<String>,
 ) -> Result<Response, HttpError> {
-    let permit = replicas.service().auth.quotas.acquire(authorization.claims(), None).map_err(Problem::from)?;
+    let permit =
+        replicas.service().auth.quotas.acquire(authorization.claims(), None).map_err(Problem::from)?;
     let follower = replicas.registry.follow(authorization.document(), after).await?;
     let ended = Box::pin(async move {
         let _permit = permit;
@@ -196,7 +197,10 @@ async fn serve(
 }
 
 /// Sends events until the client disconnects or must be closed.
-async fn write(follower: &EventFollower, sink: &mut SplitSink<WebSocket, Message>) -> Result<(), CloseReason> {
+async fn write(
+    follower: &EventFollower,
+    sink: &mut SplitSink<WebSocket, Message>,
+) -> Result<(), CloseReason> {
     let mut pinged_at = Instant::now();
     loop {
         let events = timeout(KEEP_ALIVE, follower.next()).await.unwrap_or(Ok(Vec::new()))?;
@@ -220,7 +224,8 @@ async fn read(
     follower: &EventFollower,
     stream: &mut SplitStream<WebSocket>,
 ) -> Result<(), CloseReason> {
-    let mut rate = RateLimiter::with_limits(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
+    let mut rate =
+        RateLimiter::with_limits(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
     incoming.mark_handled();
     loop {
         match timeout(IDLE_AFTER, stream.next()).await {
@@ -237,7 +242,9 @@ async fn read(
                 incoming.mark_control_handled(carried.len());
                 continue;
             }
-            Ok(Some(Err(error))) => return read_error_reason(error, PROGRAM_JSON_BYTES_MAX).map_or(Ok(()), Err),
+            Ok(Some(Err(error))) => {
+                return read_error_reason(error, PROGRAM_JSON_BYTES_MAX).map_or(Ok(()), Err);
+            }
         }
         incoming.mark_handled();
         if let Some(time) = rate.take(Instant::now()) {
@@ -251,7 +258,12 @@ async fn handle_message(replicas: &Replicas, authorization: &Authorization, text
     let request = message.as_ref().map_or(Value::Null, |message| message["request"].clone());
     let carried_out = async {
         let (claims, id) = (authorization.claims(), authorization.document());
-        replicas.service().auth.require_role(claims, id, AccessRole::Write).await.map_err(CloseReason::from)?;
+        replicas
+            .service()
+            .auth
+            .require_role(claims, id, AccessRole::Write)
+            .await
+            .map_err(CloseReason::from)?;
         let CommandMessage { commands, locale, if_match, idempotency_key, .. } =
             message.and_then(serde_json::from_value).map_err(Problem::invalid)?;
         let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);

@@ -18,9 +18,9 @@ use crate::api::http::HttpError;
 use crate::api::http::query::Switch;
 use crate::auth::Claims;
 use crate::replica::Replicas;
-use crate::replica::calls::call::{Body, ReadOp, ApiTask};
+use crate::replica::calls::call::{ApiTask, Body, ReadOp};
 use crate::replica::calls::excerpts::Charts;
-use crate::replica::calls::{CallResponse, ApiCall};
+use crate::replica::calls::{ApiCall, CallResponse};
 
 /// The chart path parameter.
 #[derive(Debug, IntoParams)]
@@ -65,7 +65,10 @@ impl WorkbookRequest<'_> {
 #[utoipa::path(get, path = "/documents/{id}/excerpts/{range}", tag = "content", operation_id = "read_excerpt",
     params(DocumentPath, RangePath, ExcerptQuery),
     responses((status = 200, description = "The cell values.", body = Excerpt)))]
-pub(crate) async fn cells(asked: WorkbookRequest<'_>, RangePath { range }: RangePath) -> Result<Response, HttpError> {
+pub(crate) async fn cells(
+    asked: WorkbookRequest<'_>,
+    RangePath { range }: RangePath,
+) -> Result<Response, HttpError> {
     asked.read(|_| ReadOp::Excerpt(range)).await.map(response)
 }
 
@@ -81,7 +84,10 @@ pub(crate) async fn charts(asked: WorkbookRequest<'_>) -> Result<Response, HttpE
 #[utoipa::path(get, path = "/documents/{id}/charts/{chart}", tag = "content", operation_id = "draw_chart",
     params(DocumentPath, ChartPath, ExcerptQuery),
     responses((status = 200, description = "The chart as an image.", content((String = "image/svg+xml")))))]
-pub(crate) async fn chart(asked: WorkbookRequest<'_>, ChartPath { chart }: ChartPath) -> Result<Response, HttpError> {
+pub(crate) async fn chart(
+    asked: WorkbookRequest<'_>,
+    ChartPath { chart }: ChartPath,
+) -> Result<Response, HttpError> {
     let answer = asked.read(|is_dark| ReadOp::Chart(chart, is_dark)).await?;
     Ok(match answer.body {
         Body::Json(Value::String(svg)) => {

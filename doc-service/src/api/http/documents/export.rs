@@ -26,9 +26,9 @@ use super::text_files::run_with_permit;
 use super::upload::Binary;
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError};
-use crate::auth::{Claims, AccessRole};
+use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
-use crate::replica::calls::call::{Body, ReadOp, ApiTask};
+use crate::replica::calls::call::{ApiTask, Body, ReadOp};
 use crate::replica::calls::{ApiCall, reads};
 
 /// Header listing the content lost in the export, as JSON: `{"formulas": 2}`.
@@ -68,7 +68,8 @@ pub async fn read(
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<DownloadQuery>, QueryRejection>,
 ) -> Result<Response, HttpError> {
-    let (service, id, DownloadQuery { format, sheet, locale }) = (replicas.service(), document_id(id)?, query?.0);
+    let (service, id, DownloadQuery { format, sheet, locale }) =
+        (replicas.service(), document_id(id)?, query?.0);
     let name = format.as_deref().unwrap_or(Format::Raw.name());
     let format = Format::from_name(name);
     if sheet.is_some() && !format.is_some_and(Format::is_single_sheet) {

@@ -8,8 +8,8 @@ use axum::extract::{Query, Request, State};
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
 use rustidocs_document::update::entries;
-use rustidocs_files::text::{self, Preview, CsvDialect};
-use rustidocs_files::{ImportedSpreadsheet, Losses, ImportOptions, process, prose};
+use rustidocs_files::text::{self, CsvDialect, Preview};
+use rustidocs_files::{ImportOptions, ImportedSpreadsheet, Losses, process, prose};
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::task;
@@ -118,7 +118,8 @@ pub async fn import(
     // Browsers send `de-DE`.
     import.locale = import.locale.replace('-', "_");
     let locale = locale(Some(&import.locale).filter(|name| !name.is_empty()).map(String::as_str))?;
-    let may_create = || service.auth.authorize_create(&claims, import.id.as_deref(), import.workspace.clone());
+    let may_create =
+        || service.auth.authorize_create(&claims, import.id.as_deref(), import.workspace.clone());
     may_create().await?;
     let (_place, file) = receive(&service, &claims, request).await?;
     // Access may have been revoked during the upload.
@@ -158,7 +159,10 @@ pub async fn import(
                 .map_err(HttpError::bad_request)?;
         let state = entries::join([&genesis()].into_iter().chain(&updates).map(Vec::as_slice))
             .map_err(Problem::corrupt)?;
-        Ok::<_, HttpError>((InitialContent::from_state(DocumentKind::Sheet, state.into(), weight_max)?, losses))
+        Ok::<_, HttpError>((
+            InitialContent::from_state(DocumentKind::Sheet, state.into(), weight_max)?,
+            losses,
+        ))
     };
     let (sheet, losses) = task::spawn_blocking(read).await.map_err(HttpError::bad_request)??;
     let new = NewDocument {

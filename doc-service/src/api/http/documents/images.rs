@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use rustidocs_document::DocumentKind;
-use rustidocs_markdown::{InvalidImage, Embed, PICTURE_BYTES_MAX, DocumentImage};
+use rustidocs_markdown::{DocumentImage, Embed, InvalidImage, PICTURE_BYTES_MAX};
 use serde::Serialize;
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
@@ -14,7 +14,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::DocumentPath;
 use super::upload::Binary;
 use crate::api::http::HttpError;
-use crate::auth::{Claims, AccessRole};
+use crate::auth::{AccessRole, Claims};
 use crate::service::Service;
 use crate::store::history::HistoryStore;
 

@@ -21,7 +21,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use rustidocs_document::catalog::{Listed, DocumentListView};
+use rustidocs_document::catalog::{DocumentListView, ListedDocument};
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
@@ -46,7 +46,7 @@ pub struct DocumentPath {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct DocumentList {
     /// The documents, most recently modified first.
-    documents: Vec<Listed>,
+    documents: Vec<ListedDocument>,
     /// The caller's role in the workspace.
     role: AccessRole,
     /// Whether the caller can create documents.
@@ -122,21 +122,27 @@ pub async fn list(
     let limit = catalog::checked_limit(limit)?;
     let (role, documents) = match service.auth.list_scope(&claims, workspace).await? {
         ListScope::Workspace(workspace) => {
-            let wanted =
-                SearchCriteria { workspace: catalog::validate_workspace(workspace)?, search, folder, view, offset, limit };
+            let wanted = SearchCriteria {
+                workspace: catalog::validate_workspace(workspace)?,
+                search,
+                folder,
+                view,
+                offset,
+                limit,
+            };
             (claims.role, service.finder.list(&claims, &wanted).await?)
         }
         ListScope::Document(id) => {
             let meta = match service.info(&id).await {
-                Ok(meta) => {
-                    (Search::new(&search).matches(&meta.title) && view == DocumentListView::All && folder.is_none())
-                        .then_some(meta)
-                }
+                Ok(meta) => (Search::new(&search).matches(&meta.title)
+                    && view == DocumentListView::All
+                    && folder.is_none())
+                .then_some(meta),
                 Err(CatalogError::Unknown(_)) => None,
                 Err(error) => return Err(error.into()),
             };
             let role = service.auth.role(&claims, &id).await?;
-            let listed = meta.map(|meta| Listed { meta, role, starred: false, excerpt: None });
+            let listed = meta.map(|meta| ListedDocument { meta, role, starred: false, excerpt: None });
             (role, listed.into_iter().skip(offset).take(limit).collect())
         }
     };

@@ -14,9 +14,9 @@ use shared::names::DocumentId;
 
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::{Claims, AccessRole};
-use crate::room::save::load::EncodedDocument;
+use crate::auth::{AccessRole, Claims};
 use crate::room::save::initial_content::publish;
+use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
 use crate::store::export::ExportError;

@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::{Claims, AccessRole};
+use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
@@ -112,7 +112,8 @@ pub async fn copy(
         };
         Ok((source.unwrap_or_default(), content))
     };
-    let (turn, (source, content)) = (service.acquire_work_permit(&claims).await?, service.export(&id, with_source).await?);
+    let (turn, (source, content)) =
+        (service.acquire_work_permit(&claims).await?, service.export(&id, with_source).await?);
     if let Some(history) = &service.history {
         history.copy_images(&original, &meta, &source).await?;
     }

@@ -20,7 +20,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::upload::receive;
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError};
-use crate::auth::{Claims, AccessRole};
+use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::Problem;
 use crate::room::save::initial_content::InitialContent;
 use crate::service::Service;
@@ -143,12 +143,7 @@ pub(crate) async fn create(
     Ok(made.await.map_err(HttpError::unavailable)??)
 }
 
-async fn store_images(
-    service: &Service,
-    meta: &Meta,
-    note: &Note,
-    read: &Notes,
-) -> Result<(), CatalogError> {
+async fn store_images(service: &Service, meta: &Meta, note: &Note, read: &Notes) -> Result<(), CatalogError> {
     let Some(history) = &service.history else { return Ok(()) };
     for (picture, bytes) in note.pictures.iter().filter_map(|name| read.pictures.get(name)) {
         history.add_image(meta, picture, Bytes::copy_from_slice(bytes)).await?;

@@ -94,11 +94,16 @@ async fn find(
     claims: &Claims,
     id: Option<&DocumentId>,
 ) -> Result<Vec<TrashedDocument>, HttpError> {
-    let may = |it: &TrashedDocument| restored_meta(it, 0).is_ok_and(|meta| service.auth.can_restore(claims, &meta));
+    let may =
+        |it: &TrashedDocument| restored_meta(it, 0).is_ok_and(|meta| service.auth.can_restore(claims, &meta));
     Ok(history(service)?.list_trash(id, may).await?)
 }
 
-async fn last_deleted(service: &Service, claims: &Claims, id: &DocumentId) -> Result<TrashedDocument, HttpError> {
+async fn last_deleted(
+    service: &Service,
+    claims: &Claims,
+    id: &DocumentId,
+) -> Result<TrashedDocument, HttpError> {
     let found = find(service, claims, Some(id)).await?.into_iter().next();
     found.ok_or_else(|| HttpError::not_found("document not found in your trash"))
 }

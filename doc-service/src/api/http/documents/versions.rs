@@ -7,7 +7,7 @@ use axum::extract::Query;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use rustidocs_document::history::schema::{Changes, VersionReason, VersionList};
+use rustidocs_document::history::schema::{Changes, VersionList, VersionReason};
 use rustidocs_document::users::Author;
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
@@ -19,7 +19,7 @@ use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::DocumentPath;
-use super::content::{WriteConditions, ReadContentQuery, negotiate_content, response};
+use super::content::{ReadContentQuery, WriteConditions, negotiate_content, response};
 use super::upload::Binary;
 use crate::api::http::{HttpError, NoQuery};
 use crate::auth::Claims;
@@ -132,8 +132,12 @@ pub(crate) async fn name(
     }
     versions::history(service)?;
     service.info(id).await?;
-    let marker =
-        Marker { version: Some(VersionReason::Named), label: Some(name), undone: None, author: claims.author() };
+    let marker = Marker {
+        version: Some(VersionReason::Named),
+        label: Some(name),
+        undone: None,
+        author: claims.author(),
+    };
     let id = versions::mark(service, id, &marker).await?.to_string();
     Ok((StatusCode::CREATED, Json(NamedVersion { id })).into_response())
 }
@@ -218,7 +222,11 @@ async fn roll_back(
     parts: &Parts,
 ) -> Result<Response, HttpError> {
     let (service, asked) = (replicas.service(), serde_json::to_vec(&undone).unwrap_or_default());
-    let call = WriteConditions::from_parts(parts)?.apply_to(ApiCall::new(claims, None, ApiTask::Write(write))?, parts, &asked)?;
+    let call = WriteConditions::from_parts(parts)?.apply_to(
+        ApiCall::new(claims, None, ApiTask::Write(write))?,
+        parts,
+        &asked,
+    )?;
     let answer = replicas.call(id, call).await?;
     let detail = match &undone.by {
         Some(author) => format!("reverted edits by {}", author.name.as_deref().unwrap_or("somebody")),

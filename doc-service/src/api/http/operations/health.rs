@@ -15,8 +15,8 @@ use shared::names::{DEFAULT_WORKSPACE, workspace_key};
 use crate::api::http::{Caller, HttpError, NoQuery};
 use crate::auth::AccessRole;
 use crate::auth::claims::TokenScope;
-use crate::runtime::metrics::{SampledMetrics, disk_bytes};
 use crate::runtime::cluster_status;
+use crate::runtime::metrics::{SampledMetrics, disk_bytes};
 use crate::service::Service;
 
 /// How long `/metrics` waits for the cluster. The service's own metrics matter most when the cluster is down.
@@ -39,8 +39,8 @@ pub async fn healthz(
     _: NoQuery,
     caller: Result<Caller, HttpError>,
 ) -> Result<Json<Value>, HttpError> {
-    let may_know =
-        caller.is_ok_and(|Caller(claims)| service.auth.require_global_role(&claims, AccessRole::Admin).is_ok());
+    let may_know = caller
+        .is_ok_and(|Caller(claims)| service.auth.require_global_role(&claims, AccessRole::Admin).is_ok());
     match service.health.request_check().await {
         Ok(saved) => {
             // Edits are saved without the object store, so its outage does not make the service unhealthy.
@@ -52,7 +52,8 @@ pub async fn healthz(
             let mut health = json!({ "status": "ok", "saved": saved.to_string(), "versions": versions });
             if service.health.is_damaged() {
                 health["status"] = "damaged".into();
-                health["damage"] = if may_know { service.corruption_report().await?.into() } else { Value::Null };
+                health["damage"] =
+                    if may_know { service.corruption_report().await?.into() } else { Value::Null };
             }
             Ok(Json(health))
         }
@@ -79,8 +80,7 @@ pub async fn metrics(
     }
     let count = service.client.call(Command::new("ZCARD").key(workspace_key(DEFAULT_WORKSPACE)).idempotent());
     let client = service.client.config();
-    let (documents, cluster) =
-        tokio::join!(biased; timeout(READINGS_MAX, count), timeout(READINGS_MAX, cluster_status::report(&client)));
+    let (documents, cluster) = tokio::join!(biased; timeout(READINGS_MAX, count), timeout(READINGS_MAX, cluster_status::report(&client)));
     let saved = service.health.subscribe().borrow().clone();
     let text = service.metrics.text(SampledMetrics {
         saved_meaning: saved.map_or_else(|_| "saving is unavailable".to_owned(), |it| it.to_string()),

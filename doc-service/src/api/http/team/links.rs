@@ -14,10 +14,10 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::api::http::documents::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::claims::{TokenScope, is_valid_user};
 use crate::auth::authorizer::now_s;
+use crate::auth::claims::{TokenScope, is_valid_user};
 use crate::auth::links::ShareLink;
-use crate::auth::{Claims, AccessDenied, Identity, AccessRole, address, lifetime};
+use crate::auth::{AccessDenied, AccessRole, Claims, Identity, address, lifetime};
 use crate::service::Service;
 
 /// Body of `POST /links/{ID}`.
@@ -116,7 +116,8 @@ pub async fn make(
         )));
     }
     let created = now_s();
-    let expires = expires.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
+    let expires =
+        expires.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
     let expires = expires.map(|seconds| created + seconds);
     // The document must exist, because links are deleted with it.
     let title = service.info(&id).await?.title;

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use rustidocs_document::users::member::{AuditAction, AuditEntry, TeamMember, MemberState};
+use rustidocs_document::users::member::{AuditAction, AuditEntry, MemberState, TeamMember};
 use serde::{Deserialize, Serialize};
 use shared::limits::{AUDIT_LISTED_MAX, DOCUMENT_PEOPLE_MAX, INVITATION_DAYS, PERSON_BYTES_MAX};
 use shared::names::DEFAULT_WORKSPACE;
@@ -15,8 +15,8 @@ use utoipa::{IntoParams, ToSchema};
 use crate::api::http::documents::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
 use crate::auth::claims::is_valid_user;
-use crate::auth::members::{MemberError, MemberCredential, Team};
-use crate::auth::{Claims, AccessDenied, AccessRole, address};
+use crate::auth::members::{MemberCredential, MemberError, Team};
+use crate::auth::{AccessDenied, AccessRole, Claims, address};
 use crate::service::Service;
 use crate::store::catalog::{Meta, Sharing};
 
@@ -102,8 +102,10 @@ pub async fn list(
     _: NoQuery,
 ) -> Result<Json<MemberList>, HttpError> {
     require_member(&service, &claims)?;
-    let told =
-        |member: TeamMember| TeamMember { email: member.email.filter(|_| claims.role == AccessRole::Admin), ..member };
+    let told = |member: TeamMember| TeamMember {
+        email: member.email.filter(|_| claims.role == AccessRole::Admin),
+        ..member
+    };
     let mut members: Vec<_> =
         service.auth.members.team().await?.0.into_values().map(|it| told(it.member)).collect();
     members.sort_by_key(|member| member.name.to_lowercase());
@@ -200,7 +202,12 @@ pub async fn change(
     service
         .auth
         .audit
-        .record(&claims, AuditAction::ChangedMember, None, format!("{renamed}{} ({})", member.name, member.role))
+        .record(
+            &claims,
+            AuditAction::ChangedMember,
+            None,
+            format!("{renamed}{} ({})", member.name, member.role),
+        )
         .await;
     Ok(Json(member))
 }
@@ -306,7 +313,10 @@ pub async fn audit(
 }
 
 fn invitation(by: &Claims) -> MemberCredential {
-    MemberCredential { by: by.member().map(str::to_owned), ..MemberCredential::for_days(INVITATION_DAYS, true) }
+    MemberCredential {
+        by: by.member().map(str::to_owned),
+        ..MemberCredential::for_days(INVITATION_DAYS, true)
+    }
 }
 
 async fn issue(
@@ -323,7 +333,10 @@ async fn issue(
         .await;
     service.auth.wait_saved().await;
     let address = token.as_deref().filter(|_| pass.is_invitation).map(address::invitation);
-    Ok((StatusCode::CREATED, Json(IssuedCredential { member, address, token: token.filter(|_| !pass.is_invitation) })))
+    Ok((
+        StatusCode::CREATED,
+        Json(IssuedCredential { member, address, token: token.filter(|_| !pass.is_invitation) }),
+    ))
 }
 
 fn require_member(service: &Service, claims: &Claims) -> Result<(), HttpError> {

@@ -147,8 +147,12 @@ pub async fn oidc(
         }
         let Some(answer) = state.zip(code) else {
             let (url, attempt) = provider.begin(Transport(transport), &redirect).await?;
-            let kept =
-                set_cookie(&root, ATTEMPT_COOKIE, &format!("{attempt}{}", return_path(next.as_deref())), ATTEMPT_S);
+            let kept = set_cookie(
+                &root,
+                ATTEMPT_COOKIE,
+                &format!("{attempt}{}", return_path(next.as_deref())),
+                ATTEMPT_S,
+            );
             return Ok((AppendHeaders(vec![kept]), url));
         };
         let kept = cookie(&headers, ATTEMPT_COOKIE).unwrap_or_default();

@@ -19,13 +19,15 @@ use super::message;
 use crate::api::sockets::connection::{ConnectionState, Output};
 use crate::api::sockets::incoming::InboundLimiter;
 use crate::api::sockets::rate::RateLimiter;
-use crate::api::sockets::socket::{self, StopReason, access_message, execute, split_message, notify_access_changes};
+use crate::api::sockets::socket::{
+    self, StopReason, access_message, execute, notify_access_changes, split_message,
+};
 use crate::auth::Authorization;
 use crate::auth::quota::QuotaPermit;
 use crate::room::registry::Membership;
 use crate::room::request::{NOTHING, StatelessMessage};
-use crate::room::{ValidatedEdit, RoomQuery, RoomRequest};
-use crate::runtime::outbox::{CloseReason, Extras, OutboxFrame, Outbox, WriterAction};
+use crate::room::{RoomQuery, RoomRequest, ValidatedEdit};
+use crate::runtime::outbox::{CloseReason, Extras, Outbox, OutboxFrame, WriterAction};
 use crate::service::Service;
 
 /// Delay before retrying a document that cannot be opened yet.
@@ -276,7 +278,10 @@ impl Document {
         }
         // If the room is gone, its last message is in the outbox.
         member
-            .request(RoomRequest::Stateless(StatelessMessage { sender: self.sender, payload: payload.to_owned() }))
+            .request(RoomRequest::Stateless(StatelessMessage {
+                sender: self.sender,
+                payload: payload.to_owned(),
+            }))
             .await;
         Ok(())
     }

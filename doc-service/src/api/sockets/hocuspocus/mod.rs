@@ -29,7 +29,7 @@ use self::document::{Document, FromClient, ToSocket};
 use super::connection::{ConnectionState, Output, TICK_EVERY};
 use super::incoming::InboundLimiter;
 use super::rate::RateLimiter;
-use super::socket::{read_error_reason, close_gracefully};
+use super::socket::{close_gracefully, read_error_reason};
 use crate::auth::Permissions;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::CloseReason;
@@ -66,7 +66,9 @@ pub async fn serve(socket: WebSocket, incoming: Arc<InboundLimiter>, service: Ar
     };
     const CLOSED: &str = "disconnected a Hocuspocus client";
     match &reason {
-        Some(reason) if client.incoming.is_unauthenticated() => client.service.stranger_log.write(CLOSED, reason),
+        Some(reason) if client.incoming.is_unauthenticated() => {
+            client.service.stranger_log.write(CLOSED, reason)
+        }
         Some(reason) => tracing::info!(code = reason.code(), %reason, "{CLOSED}"),
         None => {}
     }
@@ -219,7 +221,11 @@ impl Client {
             uncounted: Arc::default(),
             checking: Some(checking),
             sender: rng::random_u64() & NUMBER_MAX,
-            stateless_rate: RateLimiter::with_limits(STATELESS_PER_SECOND_MAX, STATELESS_BURST_MAX, Instant::now()),
+            stateless_rate: RateLimiter::with_limits(
+                STATELESS_PER_SECOND_MAX,
+                STATELESS_BURST_MAX,
+                Instant::now(),
+            ),
             has_expired: false,
         };
         task::spawn(document.serve(token));

@@ -5,7 +5,7 @@ use rustidocs_calc::view::print::PrintedPage;
 use rustidocs_document::users::Author;
 use rustidocs_editor::outcome::ClipboardContent;
 use rustidocs_editor::reference::SheetScope;
-use rustidocs_editor::{Command, CommandNotice, Operation, CommandOutcome, RangeRef, TableOperation};
+use rustidocs_editor::{Command, CommandNotice, CommandOutcome, Operation, RangeRef, TableOperation};
 use rustidocs_sheet::SheetEdit;
 use rustidocs_sheet::document::changes::PARTIAL;
 use shared::limits::{DOCUMENT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX};
@@ -55,7 +55,8 @@ impl SheetSession {
         }
         if let Some(pages) = pages {
             let pages = pages.iter().map(PrintedPage::svg).collect();
-            client.stale.copied = Some(ClipboardFormats { n, text: String::new(), html: String::new(), pages });
+            client.stale.copied =
+                Some(ClipboardFormats { n, text: String::new(), html: String::new(), pages });
         }
         if is_filtered_anew {
             let own = SavedFilter::all(self.document.workbook(), &client.user.own_filters);

@@ -6,15 +6,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::users::Author;
 use rustidocs_document::users::AccessRole;
+use rustidocs_document::users::Author;
 use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_document::{ApplyOutcome, BadUpdate};
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{CommandLimits, CommandRejection, EditorUser};
 use rustidocs_runtime::time::{Duration, Instant};
 use rustidocs_sheet::{
-    AuthorId, Cell, CellKey, WorkbookChange, EditError, InputContext, Position, SheetDocument, SheetId, Workbook,
+    AuthorId, Cell, CellKey, EditError, InputContext, Position, SheetDocument, SheetId, Workbook,
+    WorkbookChange,
 };
 use shared::limits::{SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
@@ -23,7 +24,7 @@ use tokio::sync::Notify;
 use super::charts;
 use super::client::SheetClient;
 use super::layouts::Layouts;
-use super::request::{NumberedRequest, BrowserRequest, RequestError};
+use super::request::{BrowserRequest, NumberedRequest, RequestError};
 use super::summary::Summarizer;
 use super::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
@@ -378,11 +379,15 @@ impl SheetSession {
                         stale.tabs |= has_names;
                     }
                 }
-                WorkbookChange::Cells(sheet, keys) | WorkbookChange::Styles(sheet, Some(keys)) => self.invalidate_cells(sheet, keys),
+                WorkbookChange::Cells(sheet, keys) | WorkbookChange::Styles(sheet, Some(keys)) => {
+                    self.invalidate_cells(sheet, keys)
+                }
                 WorkbookChange::Styles(sheet, None) | WorkbookChange::Merges(sheet) => {
                     self.clients_of(sheet).for_each(|client| client.stale.invalidate_styles());
                 }
-                WorkbookChange::Charts(id) => self.clients_of(id).for_each(|client| client.stale.charts = true),
+                WorkbookChange::Charts(id) => {
+                    self.clients_of(id).for_each(|client| client.stale.charts = true)
+                }
             }
         }
     }
@@ -515,7 +520,9 @@ mod tests {
         let id = session.join(view_outbox.clone(), Permissions { write: true }, Author::default()).unwrap();
         let (now, took) = (Instant::now(), Duration::from_millis(20));
         let next = || match view_outbox.next().now_or_never() {
-            Some(ViewWriterAction::Update(view_update)) => serde_json::from_str::<Value>(&view_update).unwrap(),
+            Some(ViewWriterAction::Update(view_update)) => {
+                serde_json::from_str::<Value>(&view_update).unwrap()
+            }
             other => panic!("{other:?}"),
         };
         assert_eq!(session.ready_clients(now), [id]);
@@ -525,7 +532,10 @@ mod tests {
         next();
         for row in 1..=9 {
             let look = ViewRequest::Viewport { sheet: "s0".into(), rows: [row, row + 50], cols: [0, 9] };
-            session.handle_request(id, NumberedRequest { n: 0, layout_id: None, seen: None, request: BrowserRequest::View(look) });
+            session.handle_request(
+                id,
+                NumberedRequest { n: 0, layout_id: None, seen: None, request: BrowserRequest::View(look) },
+            );
             assert_eq!(session.ready_clients(now + took * 3), [], "a pause of four times the message");
         }
         assert_eq!(session.ready_clients(now + took * 4), [id]);

@@ -5,7 +5,7 @@ use rustidocs_calc::view::region::Region;
 use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_editor::{Draft, CommandRejection};
+use rustidocs_editor::{CommandRejection, Draft};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{Axis, EditError, Locale, Position, Sheet, Workbook};
 use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
@@ -55,7 +55,9 @@ impl SheetSession {
             ViewRequest::Select { sheet, range } => {
                 let scope = SheetScope::new(workbook, &sheet)?;
                 let selection = scope.selection(&range)?;
-                client.user.selected = Some(SelectedCells::from_selection(scope.sheet, selection).ok_or(CommandRejection::Gone)?);
+                client.user.selected = Some(
+                    SelectedCells::from_selection(scope.sheet, selection).ok_or(CommandRejection::Gone)?,
+                );
                 (client.stale.content, client.stale.summary) = (true, selection.active != selection.extent);
                 let cursor = scope.sheet.cursor(&selection);
                 self.people.update(client.awareness_id, |present| present.cursor = cursor);
@@ -63,15 +65,19 @@ impl SheetSession {
             ViewRequest::Jump { way, extend } => {
                 let selected = client.user.selected.as_ref().ok_or(CommandRejection::Gone)?;
                 let sheet = SheetScope::new(workbook, &selected.sheet)?.sheet;
-                let moved =
-                    sheet.jump(selected.positions(sheet).ok_or(CommandRejection::Gone)?, way.direction(), extend);
+                let moved = sheet.jump(
+                    selected.positions(sheet).ok_or(CommandRejection::Gone)?,
+                    way.direction(),
+                    extend,
+                );
                 client.stale.select = Some([pair(moved.active), pair(moved.extent)]);
             }
             ViewRequest::Find { query, back, here } => {
                 client.stale.search = Some(Search { query, back, here })
             }
             ViewRequest::Go { name } => {
-                let (sheet, range) = workbook.resolve_location(&name, &client.sheet).ok_or(CommandRejection::NoCell)?;
+                let (sheet, range) =
+                    workbook.resolve_location(&name, &client.sheet).ok_or(CommandRejection::NoCell)?;
                 client.switch_sheet(&sheet);
                 client.stale.select =
                     Some([[range.first_row, range.first_col], [range.last_row, range.last_col]]);
@@ -90,7 +96,9 @@ impl SheetSession {
                 client.stale.draft =
                     Some(RebasedDraft { sent, sent_in: layout_id, text, marks, layout_id: now });
             }
-            ViewRequest::Table(query) => table_query(query, workbook, &self.values, &mut client.stale.tables)?,
+            ViewRequest::Table(query) => {
+                table_query(query, workbook, &self.values, &mut client.stale.tables)?
+            }
             ViewRequest::Sync { mark } => client.stale.synced = Some(mark),
             ViewRequest::Other => {}
         }
@@ -107,7 +115,8 @@ fn table_query(
     match query {
         TableQuery::Columns { sheet, range } => {
             let scope = SheetScope::new(workbook, &sheet)?;
-            let region = values.region(scope.sheet, &scope.selection(&range)?).ok_or(CommandRejection::NoTable)?;
+            let region =
+                values.region(scope.sheet, &scope.selection(&range)?).ok_or(CommandRejection::NoTable)?;
             news.columns = Some(columns(values, scope.sheet, region));
         }
         TableQuery::Choices { sheet, col } => {

@@ -5,8 +5,8 @@ use rustidocs_sheet::{Position, Sheet, SheetProperties};
 use super::super::search::Search;
 use super::super::summary::SummaryDeferred;
 use super::super::view_update::{
-    CellNote, ActiveCellContent, NumberChoice, ActionProgress, ShownCell, ShownName, ShownCollaborator, ShownRule, Sizes, Tab,
-    ViewportData, ViewUpdate,
+    ActionProgress, ActiveCellContent, CellNote, NumberChoice, ShownCell, ShownCollaborator, ShownName,
+    ShownRule, Sizes, Tab, ViewUpdate, ViewportData,
 };
 use super::{SheetClientId, SheetSession};
 use crate::replica::presence::UserPresence;
@@ -76,10 +76,11 @@ impl SheetSession {
         }
         if stale.content {
             view_update.content = ActiveCellContent::for_user(workbook, values, &client.user);
-            view_update.tools =
-                view_update.content.as_ref().and_then(|ActiveCellContent { sheet, at: [row, col], .. }| {
+            view_update.tools = view_update.content.as_ref().and_then(
+                |ActiveCellContent { sheet, at: [row, col], .. }| {
                     Some(values.toolbar_state(workbook.sheet(sheet)?, Position { row: *row, col: *col }))
-                });
+                },
+            );
         }
         view_update.rules = stale.rules.then(|| ShownRule::all(workbook, sheet));
         if stale.formats {
@@ -91,8 +92,9 @@ impl SheetSession {
         if stale.summary
             && let Some(selected) = &client.user.selected
         {
-            let used =
-                |sheet: &Sheet| *self.used.entry(sheet.id().clone()).or_insert_with(|| values.used_extent(sheet));
+            let used = |sheet: &Sheet| {
+                *self.used.entry(sheet.id().clone()).or_insert_with(|| values.used_extent(sheet))
+            };
             match self.summaries.summarize(workbook, values, selected, used) {
                 Ok(summary) => view_update.summary = summary,
                 Err(SummaryDeferred) => client.stale.summary = true,

@@ -5,9 +5,9 @@ use std::process::Command;
 use rustidocs_runtime::testing::{Cluster, Service};
 use serde_json::{Value, json};
 
-use super::{send_request, fixture};
+use super::{fixture, send_request};
 use crate::support::fixture::service_on;
-use crate::support::tokens::{hmac_signer, forge_token, token};
+use crate::support::tokens::{forge_token, hmac_signer, token};
 use crate::support::yjs::Yjs;
 
 /// Returns a token's role in a document, or the rejection message.

@@ -12,9 +12,9 @@ use shared::protocol::Message;
 use shared::protocol::awareness::{self, AwarenessEntry};
 
 use crate::support::browser::Browser;
-use crate::support::http::{TestResponse, send};
 use crate::support::fixture::{ServiceFixture, service_on};
-use crate::support::tokens::{seconds_from_now, ed25519_signer, forge_token, write_keys, token};
+use crate::support::http::{TestResponse, send};
+use crate::support::tokens::{ed25519_signer, forge_token, seconds_from_now, token, write_keys};
 use crate::support::ws::Ws;
 
 /// Returns a service that requires tokens, and options for a second one on the same cluster.
@@ -24,7 +24,13 @@ fn stage() -> (ServiceFixture, Vec<String>) {
     (ServiceFixture::on(cluster, &options.iter().map(String::as_str).collect::<Vec<_>>()), options)
 }
 
-fn send_request(service: &Service, token: &str, method: &str, path: &str, body: Option<Value>) -> TestResponse {
+fn send_request(
+    service: &Service,
+    token: &str,
+    method: &str,
+    path: &str,
+    body: Option<Value>,
+) -> TestResponse {
     send(&service.address(), method, path, &[("authorization", &format!("Bearer {token}"))], body)
 }
 
@@ -167,7 +173,8 @@ async fn token_expires_on_time_and_permanently() {
 #[test]
 fn user_sees_only_their_documents_and_role() {
     let (stage, _) = stage();
-    let ask = |token: &str, method: &str, path: &str, body| send_request(&stage.service, token, method, path, body);
+    let ask =
+        |token: &str, method: &str, path: &str, body| send_request(&stage.service, token, method, path, body);
     let admin = token(json!({ "everything": true, "role": "admin" }));
     for (id, workspace) in [("notes", "default"), ("plan", "team"), ("budget", "team")] {
         let document = json!({ "kind": "text", "id": id, "workspace": workspace });

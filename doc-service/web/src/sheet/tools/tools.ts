@@ -6,7 +6,7 @@ import { promptText } from '../../ui/dialog'
 import { type Child, h, setAttribute } from '../../ui/dom'
 import { type IconName, icon } from '../../ui/icons'
 import { type MenuItem, openPanel } from '../../ui/menu'
-import type { Border, BorderLine, Choice, NumberChoice, Sides, StyleChange, Tools as ToolState } from '../protocol'
+import type { Border, BorderLine, Choice, NumberChoice, BorderSides, StyleChange, Tools as ToolState } from '../protocol'
 import type { Restyle } from '../sync/requests'
 import { lineOf, PALETTE, swatch } from './formatting'
 import { shortcut } from './menu'
@@ -29,7 +29,7 @@ interface Handlers {
 }
 
 const LINES: BorderLine[] = ['thin', 'medium', 'thick', 'dashed', 'dotted', 'double']
-const SIDES: Array<Sides | 'none'> = ['all', 'outer', 'inner', 'none', 'top', 'bottom', 'left', 'right']
+const SIDES: Array<BorderSides | 'none'> = ['all', 'outer', 'inner', 'none', 'top', 'bottom', 'left', 'right']
 
 /** A menu item. */
 interface Entry {

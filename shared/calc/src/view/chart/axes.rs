@@ -4,10 +4,10 @@ use plotters::chart::ChartBuilder;
 use plotters::prelude::{Color, PathElement};
 use rustidocs_sheet::{ChartKind, Stacking};
 
-use super::svg::{ChartRect, LETTERS, DrawResult, LabelSide, Canvas, UNITS, style, units, write};
 use super::plot::{Plot, PlotError};
 use super::scale::Scale;
 use super::series::{self, PlotSize};
+use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, UNITS, style, units, write};
 use super::theme::Theme;
 
 /// Tick length in pixels. Labels are offset by twice this.
@@ -125,7 +125,10 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
 }
 
 /// Returns a horizontal scale with as many labels as fit.
-fn fit_horizontal_scale(width: f64, numbers: impl Fn(f64) -> Result<Scale, PlotError>) -> Result<Scale, PlotError> {
+fn fit_horizontal_scale(
+    width: f64,
+    numbers: impl Fn(f64) -> Result<Scale, PlotError>,
+) -> Result<Scale, PlotError> {
     let mut steps = (width / 60.0).clamp(1.0, 10.0).floor();
     loop {
         let scale = numbers(steps)?;

@@ -2,8 +2,8 @@
 
 use plotters::prelude::{Color, RGBColor, Rectangle};
 
+use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, units, write};
 use super::text_layout;
-use super::svg::{ChartRect, LETTERS, DrawResult, LabelSide, Canvas, units, write};
 use super::theme::Theme;
 
 /// Line height in pixels.

@@ -8,11 +8,11 @@
 
 mod axes;
 mod legend;
-pub mod svg;
 mod pie;
 pub mod plot;
 mod scale;
 mod series;
+pub mod svg;
 mod theme;
 
 use super::text_layout;

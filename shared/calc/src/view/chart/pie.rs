@@ -5,8 +5,8 @@ use rustidocs_sheet::format;
 use shared::limits::CHART_SERIES_MAX;
 
 use super::legend;
-use super::svg::{ChartRect, DrawResult, Canvas, UNITS, units};
 use super::plot::{Plot, PlotError};
+use super::svg::{Canvas, ChartRect, DrawResult, UNITS, units};
 use super::theme::Theme;
 
 /// Draws the first series as a pie, with its legend beside or below it.

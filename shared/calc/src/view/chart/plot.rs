@@ -262,8 +262,11 @@ impl Values {
         let mut all = Vec::new();
         for series in &chart.series {
             let mut cells = series.cells.each_ref().map(|stored| formula::resolve_range(stored, workbook));
-            cells =
-                [cells[0], cells[1].map(&mut fit).transpose()?, Some(fit(cells[2].ok_or(PlotError::Deleted)?)?)];
+            cells = [
+                cells[0],
+                cells[1].map(&mut fit).transpose()?,
+                Some(fit(cells[2].ok_or(PlotError::Deleted)?)?),
+            ];
             all.push((cells, series.clone()));
         }
         if all.is_empty() {
@@ -284,7 +287,9 @@ impl Values {
                     range.rows() == 1 && range.cols() > 1
                 };
                 let text = |(sheet, range): (&Sheet, CellRange)| {
-                    Some(sanitize_label(&self.display_text(sheet, sheet.key_at(range.first_row, range.first_col)?)))
+                    Some(sanitize_label(
+                        &self.display_text(sheet, sheet.key_at(range.first_row, range.first_col)?),
+                    ))
                 };
                 Some(Source {
                     name: named
@@ -334,14 +339,17 @@ impl Values {
 
     fn are_dates(&self, cells: &Cells<'_>) -> bool {
         let format = self.format(cells).and_then(|code| NumberFormat::try_parse(&code));
-        format.is_some_and(|format| format.number_kind() == NumberKind::DateTime && format.date_and_duration_flags().0)
+        format.is_some_and(|format| {
+            format.number_kind() == NumberKind::DateTime && format.date_and_duration_flags().0
+        })
     }
 }
 
 /// Returns a row's cells minus hidden columns, or vice versa.
 fn visible<'w>(sheet: &'w Sheet, range: CellRange, is_row: bool, series: &chart::ChartSeries) -> Cells<'w> {
-    let keys =
-        range.positions().filter(|at| series.shows_hidden || is_first_visible(sheet, CellRange::cell(*at), !is_row));
+    let keys = range
+        .positions()
+        .filter(|at| series.shows_hidden || is_first_visible(sheet, CellRange::cell(*at), !is_row));
     Cells { sheet, keys: keys.filter_map(|at| sheet.key_at(at.row, at.col)).collect() }
 }
 

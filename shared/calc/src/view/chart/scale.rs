@@ -6,8 +6,8 @@ use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, Ranged, Value
 use rustidocs_sheet::Locale;
 use rustidocs_sheet::format::{self, NumberFormat, NumberKind};
 
-use super::text_layout;
 use super::plot::PlotError;
+use super::text_layout;
 
 /// Maximum tick label length in characters. Longer numbers are rounded.
 const LETTERS_MAX: usize = 14;

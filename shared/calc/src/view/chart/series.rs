@@ -8,9 +8,9 @@ use plotters::coord::cartesian::Cartesian2d;
 use plotters::prelude::{Circle, Color, PathElement, Polygon, Rectangle, SVGBackend};
 use rustidocs_sheet::{ChartKind, Stacking};
 
-use super::svg::{DrawResult, units};
 use super::plot::{Plot, Series};
 use super::scale::Scale;
+use super::svg::{DrawResult, units};
 use super::theme::Theme;
 
 type Chart<'a> = ChartContext<'a, SVGBackend<'a>, Cartesian2d<Scale, Scale>>;
@@ -190,7 +190,12 @@ fn downsample(line: Vec<Point>, pixels: f64) -> Vec<Point> {
 }
 
 /// Drops overlapping dots until no more than `most` remain.
-fn drop_overlapping(dots: Vec<Point>, most: usize, room: PlotSize, (across, up): (&Scale, &Scale)) -> Vec<Point> {
+fn drop_overlapping(
+    dots: Vec<Point>,
+    most: usize,
+    room: PlotSize,
+    (across, up): (&Scale, &Scale),
+) -> Vec<Point> {
     if dots.len() <= most {
         return dots;
     }

@@ -9,7 +9,7 @@ use rustidocs_sheet::{ChartKind, Style};
 
 use super::plot::{Plot, PlotError};
 use super::theme::Theme;
-use super::{axes, legend, text_layout, pie};
+use super::{axes, legend, pie, text_layout};
 use crate::view::draw_ops::{self, DrawOp};
 use crate::view::rendered::{RenderedCell, font_stack};
 

@@ -4,7 +4,8 @@ use proptest::prelude::*;
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{
-    SheetAction, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetDocument,
+    Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetAction,
+    SheetDocument,
 };
 
 use super::plot::Series;
@@ -27,7 +28,9 @@ fn document_with_chart(rows: &[&str]) -> SheetDocument {
 
 fn change(document: &mut SheetDocument, change: ChartChange) {
     let id = document.workbook().sheet(FIRST_SHEET).unwrap().charts().next().unwrap().0.to_owned();
-    document.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
+    document
+        .apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change))))
+        .unwrap();
 }
 
 fn plot(document: &SheetDocument) -> Result<Plot, PlotError> {
@@ -41,8 +44,13 @@ fn of_kind(kind: ChartKind) -> ChartChange {
 
 #[test]
 fn only_visible_numeric_cells_are_plotted() {
-    let mut document =
-        document_with_chart(&["Item|Price|Note|Cost", "Tea|3|x|1", "Milk|none|y|2", "Salt||z|4", "Oil|7|x|8"]);
+    let mut document = document_with_chart(&[
+        "Item|Price|Note|Cost",
+        "Tea|3|x|1",
+        "Milk|none|y|2",
+        "Salt||z|4",
+        "Oil|7|x|8",
+    ]);
     let hidden = DimensionRange { axis: Axis::Row, at: 4, count: 1 };
     document.apply_action(FIRST_SHEET, &SheetAction::Hide(hidden)).unwrap();
     let shown = plot(&document).unwrap();

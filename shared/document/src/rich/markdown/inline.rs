@@ -136,11 +136,7 @@ fn code(text: &str, place: InlineContext, follows_code: bool) -> String {
         || text.starts_with(' ')
         || text.contains("]:")
         || (place == InlineContext::Cell && text.contains('|'));
-    if needs_escapes || follows_code {
-        format!("<code>{}</code>", escape(text))
-    } else {
-        format!("`{text}`")
-    }
+    if needs_escapes || follows_code { format!("<code>{}</code>", escape(text)) } else { format!("`{text}`") }
 }
 
 /// Escapes characters that are special anywhere in a line.

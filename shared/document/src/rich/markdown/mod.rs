@@ -4,7 +4,7 @@ mod inline;
 
 use inline::InlineContext;
 
-use super::outline::{OutlineBlock, OutlineCell, ListItem, SPAN_MAX};
+use super::outline::{ListItem, OutlineBlock, OutlineCell, SPAN_MAX};
 use crate::text::normalize_newlines;
 
 /// Maximum indentation in bytes. It repeats on every line, so deeper quotes and lists are not indented
@@ -45,7 +45,8 @@ impl Writer {
             OutlineBlock::Paragraph(runs) => self.lines(&inline::write(runs, InlineContext::Paragraph)),
             OutlineBlock::Heading { level, runs } => {
                 self.line(
-                    format!("{} {}", "#".repeat(*level), inline::write(runs, InlineContext::Heading)).trim_end(),
+                    format!("{} {}", "#".repeat(*level), inline::write(runs, InlineContext::Heading))
+                        .trim_end(),
                 );
             }
             OutlineBlock::Code { language, code } => {
@@ -82,7 +83,9 @@ impl Writer {
 
     fn item(&mut self, marker: &str, item: &ListItem<'_>) {
         let (text, rest) = match &item.blocks[..] {
-            [OutlineBlock::Paragraph(runs), rest @ ..] => (inline::write(runs, InlineContext::Paragraph), rest),
+            [OutlineBlock::Paragraph(runs), rest @ ..] => {
+                (inline::write(runs, InlineContext::Paragraph), rest)
+            }
             all => (String::new(), all),
         };
         let check_box = item.checked.map_or("", |checked| if checked { "[x] " } else { "[ ] " });
@@ -154,7 +157,9 @@ fn cell_lines(blocks: &[OutlineBlock<'_>], lines: &mut Vec<String>) {
             OutlineBlock::Code { code, .. } => lines.extend(code.lines().map(inline::escape)),
             OutlineBlock::Quote(blocks) => cell_lines(blocks, lines),
             OutlineBlock::List { items, .. } => items.iter().for_each(|item| cell_lines(&item.blocks, lines)),
-            OutlineBlock::Table(rows) => rows.iter().flatten().for_each(|cell| cell_lines(&cell.blocks, lines)),
+            OutlineBlock::Table(rows) => {
+                rows.iter().flatten().for_each(|cell| cell_lines(&cell.blocks, lines))
+            }
             OutlineBlock::Rule => {}
         }
     }

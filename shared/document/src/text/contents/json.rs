@@ -1,7 +1,7 @@
 //! Shared types as JSON.
 
 use serde_json::{Map, Value, json};
-use shared::protocol::lib0::{Lib0Error, NUMBER_MAX, Lib0Reader};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader, NUMBER_MAX};
 
 use super::formats::{ByteBudget, Formats};
 use super::tree::{TreeItem, TypeNode};
@@ -39,8 +39,9 @@ fn attributes(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
 }
 
 fn children(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
-    let is_xml =
-        |item: &TreeItem<'_>| matches!(item, TreeItem::Type(TypeNode { kind: XML_ELEMENT | XML_HOOK | XML_TEXT, .. }));
+    let is_xml = |item: &TreeItem<'_>| {
+        matches!(item, TreeItem::Type(TypeNode { kind: XML_ELEMENT | XML_HOOK | XML_TEXT, .. }))
+    };
     match node.kind {
         UNSAID | XML_FRAGMENT if node.children.iter().all(is_xml) => xml::markup(node, budget).into(),
         UNSAID | XML_FRAGMENT | TEXT if node.has_text() => text(node, budget),

@@ -31,8 +31,8 @@
 
 pub(crate) mod formats;
 pub(crate) mod json;
-pub(crate) mod tree;
 pub(crate) mod plain_text;
+pub(crate) mod tree;
 mod xml;
 
 use formats::ByteBudget;
@@ -42,7 +42,7 @@ use tree::Tree;
 
 use super::CONTENT;
 use crate::META;
-use crate::guard::{EnginePanic, Document, Lists};
+use crate::guard::{Document, EnginePanic, Lists};
 use crate::update::parser::Parent;
 
 /// Maximum size in bytes of pretty-printed JSON. No one reads anything longer, and deeply nested values would

@@ -6,7 +6,7 @@ use shared::protocol::lib0::{Lib0Error, Lib0Reader};
 
 use crate::guard::Lists;
 use crate::update::content::{self, UNSAID};
-use crate::update::parser::{UpdateBlock, Id, Parent, Update};
+use crate::update::parser::{Id, Parent, Update, UpdateBlock};
 
 /// String tag in lib0's value encoding.
 const ANY_STRING: u8 = 119;
@@ -52,7 +52,9 @@ pub(crate) enum TreeItem<'a> {
 impl<'a> TypeNode<'a> {
     /// Returns the children that are shared types.
     pub(crate) fn child_types(&self) -> impl Iterator<Item = &TypeNode<'a>> {
-        self.children.iter().filter_map(|item| if let TreeItem::Type(node) = item { Some(node) } else { None })
+        self.children
+            .iter()
+            .filter_map(|item| if let TreeItem::Type(node) = item { Some(node) } else { None })
     }
 
     /// Returns the value of a key, if it is a string.
@@ -75,8 +77,9 @@ impl<'a> TypeNode<'a> {
 
     /// Returns true if it has characters, formats or embedded values as children.
     pub(crate) fn has_text(&self) -> bool {
-        let is_letters =
-            |item: &TreeItem<'_>| matches!(item, TreeItem::Letters(_) | TreeItem::Format(..) | TreeItem::Embed(_));
+        let is_letters = |item: &TreeItem<'_>| {
+            matches!(item, TreeItem::Letters(_) | TreeItem::Format(..) | TreeItem::Embed(_))
+        };
         self.children.iter().any(is_letters)
     }
 }

@@ -61,8 +61,9 @@ fn targets(package: &mut Package<'_>, part: &str) -> Result<BTreeMap<String, Str
     let ((folder, name), mut targets) = (part.rsplit_once('/').unwrap_or(("", part)), BTreeMap::new());
     package.visit_trees(&resolve_path(folder, &format!("_rels/{name}.rels")), &["Relationship"], |it| {
         let is_inside = it.attribute("TargetMode").as_deref() != Some("External");
-        let target =
-            it.attribute("Target").map(|target| if is_inside { resolve_path(folder, &target) } else { target });
+        let target = it
+            .attribute("Target")
+            .map(|target| if is_inside { resolve_path(folder, &target) } else { target });
         targets.extend(it.attribute("Id").zip(target));
     })?;
     Ok(targets)
@@ -241,7 +242,8 @@ impl Reader<'_> {
         }
         // A heading or quote style accounts for all of its formatting. Other styles may just make text bold.
         let property = |name| {
-            let of_paragraph = || self.styles.property(paragraph, "rPr", name).filter(|_| role == ParagraphRole::Body);
+            let of_paragraph =
+                || self.styles.property(paragraph, "rPr", name).filter(|_| role == ParagraphRole::Body);
             self.styles.property(run, "rPr", name).or_else(of_paragraph)
         };
         let is_on = |name| property(name).is_some_and(|it| !is_off(it));
@@ -281,15 +283,21 @@ impl Reader<'_> {
         if !boxes.is_empty() {
             return;
         }
-        let words = drawing.find_all("docPr").first().and_then(|it| it.attribute("descr")).unwrap_or_default();
+        let words =
+            drawing.find_all("docPr").first().and_then(|it| it.attribute("descr")).unwrap_or_default();
         let pictures = [drawing.find_all("blip"), drawing.find_all("imagedata")].concat();
         for picture in &pictures {
             let id = ["embed", "link", "id"].iter().find_map(|name| picture.attribute(name));
             let address = id.and_then(|id| self.targets.get(&id)).map_or("", String::as_str);
-            out.push_str(&format!("<img src=\"{}\" alt=\"{}\">", escape_markup(address), escape_markup(&words)));
+            out.push_str(&format!(
+                "<img src=\"{}\" alt=\"{}\">",
+                escape_markup(address),
+                escape_markup(&words)
+            ));
         }
         if pictures.is_empty() {
-            self.losses.add(if drawing.find_all("chart").is_empty() { Lost::Objects } else { Lost::Charts }, 1);
+            self.losses
+                .add(if drawing.find_all("chart").is_empty() { Lost::Objects } else { Lost::Charts }, 1);
         }
     }
 }
@@ -324,7 +332,11 @@ impl Blocks {
         self.html.push_str(if is_numbered { "</li></ol>" } else { "</li></ul>" });
     }
 
-    fn item(&mut self, &DocxListItem { level, number, is_done }: &DocxListItem, group: Option<ParagraphRole>) {
+    fn item(
+        &mut self,
+        &DocxListItem { level, number, is_done }: &DocxListItem,
+        group: Option<ParagraphRole>,
+    ) {
         self.close(group, usize::MAX);
         let ends = |&(open, last): &(usize, Option<u32>)| {
             open > level || open == level && last.map(|last| last.saturating_add(1)) != number

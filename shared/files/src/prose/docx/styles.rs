@@ -55,8 +55,9 @@ impl Styles {
         numbering: &str,
     ) -> Result<Styles, FileError> {
         let mut all = Styles::default();
-        package
-            .visit_trees(styles, &["style"], |it| all.styles.extend(it.attribute("styleId").map(|id| (id, it))))?;
+        package.visit_trees(styles, &["style"], |it| {
+            all.styles.extend(it.attribute("styleId").map(|id| (id, it)))
+        })?;
         package.visit_trees(numbering, &["num", "abstractNum"], |it| match it.attribute("numId") {
             Some(id) => drop(all.numberings.insert(id, it)),
             None => all.definitions.extend(it.attribute("abstractNumId").map(|id| (id, it))),
@@ -94,7 +95,9 @@ impl Styles {
                 _ if level("toc ").or(level("contents ")).is_some() => ParagraphRole::Contents,
                 "title" => ParagraphRole::Heading(1),
                 "subtitle" | "toc heading" | "contents heading" => ParagraphRole::Body,
-                "quote" | "intense quote" | "quotations" | "block quotation" | "block text" => ParagraphRole::Quote,
+                "quote" | "intense quote" | "quotations" | "block quotation" | "block text" => {
+                    ParagraphRole::Quote
+                }
                 "code" | "source code" | "preformatted text" | "html preformatted" => ParagraphRole::Code,
                 "horizontal line" => ParagraphRole::Rule,
                 _ if name.starts_with("list continue") => ParagraphRole::Continuation,

@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use super::{BOXES, INDENT};
 use crate::FileError;
-use crate::prose::flow::{Alignment, FlowBlock, Flow, Inline, LinkTarget, RunStyle, Marker, Paragraph, FlowRun, ParagraphStyle};
-use crate::prose::{CONTENT_BYTES_MAX, TextExport, escape_markup, content_too_large, zip};
+use crate::prose::flow::{
+    Alignment, Flow, FlowBlock, FlowRun, Inline, LinkTarget, Marker, Paragraph, ParagraphStyle, RunStyle,
+};
+use crate::prose::{CONTENT_BYTES_MAX, TextExport, content_too_large, escape_markup, zip};
 
 const SCHEMAS: &str = "http://schemas.openxmlformats.org";
 
@@ -33,8 +35,8 @@ pub(in crate::prose) fn write(flow: &Flow, text: &TextExport, title: &str) -> Re
     writer.blocks(&flow.blocks, WIDTH)?;
     let body = format!("<w:body>{}{PAGE}</w:body>", std::mem::take(&mut writer.xml));
     let parts = ["styles", "numbering", "footnotes", "settings"];
-    let related =
-        parts.map(|part| relationship_xml(part, part, &format!("{part}.xml"))).concat() + &writer.take_relationships();
+    let related = parts.map(|part| relationship_xml(part, part, &format!("{part}.xml"))).concat()
+        + &writer.take_relationships();
     writer.footnotes(&flow.notes)?;
     let of_package = relationship_xml("document", "officeDocument", "word/document.xml")
         + &format!(
@@ -100,7 +102,9 @@ impl Writer<'_> {
                     self.put("</w:p>");
                 }
                 FlowBlock::Table { columns, rows } => self.table(columns, rows)?,
-                FlowBlock::Rule => self.put(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#),
+                FlowBlock::Rule => {
+                    self.put(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#)
+                }
             }
         }
         Ok(())
@@ -206,7 +210,9 @@ impl Writer<'_> {
     fn runs(&mut self, runs: &[FlowRun], width: usize) -> Result<(), FileError> {
         for FlowRun { content, look } in runs {
             let link = look.link.as_ref().map(|link| match link {
-                LinkTarget::Address(address) => format!(r#"r:id="{}""#, self.relationship_id("hyperlink", address.clone())),
+                LinkTarget::Address(address) => {
+                    format!(r#"r:id="{}""#, self.relationship_id("hyperlink", address.clone()))
+                }
                 LinkTarget::Heading(at) => format!(r#"w:anchor="_Toc{at}""#),
             });
             let (style, xml) = match content {
@@ -241,7 +247,8 @@ impl Writer<'_> {
         let size = format!(r#"cx="{}" cy="{}""#, (x * scale).ceil(), (y * scale).ceil());
         let target = self.relationship_id("image", format!("media/{}", picture.name).into());
         self.drawings += 1;
-        let names = format!(r#"id="{0}" name="Picture {0}" descr="{1}""#, self.drawings, escape_markup(words));
+        let names =
+            format!(r#"id="{0}" name="Picture {0}" descr="{1}""#, self.drawings, escape_markup(words));
         Some(format!(
             r#"<w:drawing><wp:inline distT="0" distB="0" distL="0" distR="0"><wp:extent {size}/><wp:docPr {names}/><a:graphic><a:graphicData uri="{SCHEMAS}/drawingml/2006/picture"><pic:pic><pic:nvPicPr><pic:cNvPr {names}/><pic:cNvPicPr/></pic:nvPicPr><pic:blipFill><a:blip r:embed="{target}"/><a:stretch><a:fillRect/></a:stretch></pic:blipFill><pic:spPr><a:xfrm><a:off x="0" y="0"/><a:ext {size}/></a:xfrm><a:prstGeom prst="rect"><a:avLst/></a:prstGeom></pic:spPr></pic:pic></a:graphicData></a:graphic></wp:inline></w:drawing>"#
         ))
@@ -266,8 +273,10 @@ impl Writer<'_> {
     }
 
     fn note_number(&mut self) {
-        let number =
-            format!("<w:r>{}<w:footnoteRef/></w:r>", run_properties(Some("FootnoteReference"), &RunStyle::default()));
+        let number = format!(
+            "<w:r>{}<w:footnoteRef/></w:r>",
+            run_properties(Some("FootnoteReference"), &RunStyle::default())
+        );
         self.put(&format!("{number}<w:r>{}</w:r>", text_xml(" ")));
     }
 
@@ -280,7 +289,9 @@ impl Writer<'_> {
     /// Finishes the current part and returns its relationships.
     fn take_relationships(&mut self) -> String {
         let targets = std::mem::take(&mut self.targets).into_iter();
-        targets.map(|((kind, target), number)| relationship_xml(&format!("r{number}"), kind, &target)).collect()
+        targets
+            .map(|((kind, target), number)| relationship_xml(&format!("r{number}"), kind, &target))
+            .collect()
     }
 }
 

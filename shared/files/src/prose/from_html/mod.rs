@@ -11,8 +11,8 @@ use htmd::element_handler::{HandlerResult, Handlers};
 use htmd::node::Node;
 use htmd::options::{BulletListMarker, LinkStyle, Options};
 use htmd::{Element, HtmlToMarkdown};
-use style::{InlineFormat, ElementStyle};
-use writer::{AMPERSAND, SOURCE_TAG, HtmlWriter, escape_text};
+use style::{ElementStyle, InlineFormat};
+use writer::{AMPERSAND, HtmlWriter, SOURCE_TAG, escape_text};
 
 use super::{SOURCE_ATTRIBUTE, escape_markup, is_safe_url};
 use crate::FileError;
@@ -112,7 +112,9 @@ impl Normalizer<'_> {
             "br" => self.out.line_break(),
             "hr" => self.out.block(&format!("<p>{}</p>", writer::source("---"))),
             "img" => self.image(node, look),
-            "input" if attribute_equals(node, "type", "checkbox") => self.out.task(node.attr("checked").is_some()),
+            "input" if attribute_equals(node, "type", "checkbox") => {
+                self.out.task(node.attr("checked").is_some())
+            }
             _ if let Some(small) =
                 style.is_raised.and_then(|is_raised| format_script(&text_content(node), is_raised)) =>
             {
@@ -157,8 +159,10 @@ impl Normalizer<'_> {
     fn image(&mut self, node: &Node<'_>, look: &InlineFormat) {
         let [address, words] = ["src", "alt"].map(|name| attribute(node, name).unwrap_or_default());
         if address.starts_with("data:") || !address.is_empty() && is_safe_url(&address) {
-            self.out
-                .inline(&format!("<img src=\"{}\" alt=\"{}\">", escape_text(&address), escape_text(&words)), look);
+            self.out.inline(
+                &format!("<img src=\"{}\" alt=\"{}\">", escape_text(&address), escape_text(&words)),
+                look,
+            );
         } else {
             self.losses.add(Lost::Pictures, 1);
             self.out.write_text(&words, look);
@@ -167,7 +171,9 @@ impl Normalizer<'_> {
 
     fn math(&mut self, node: &Node<'_>, look: &InlineFormat) {
         match node.find(|it| attribute_equals(it, "encoding", "application/x-tex")) {
-            Some(tex) => self.out.source(&format!("${}$", text_content(&tex).trim().replace('\n', " ")), look),
+            Some(tex) => {
+                self.out.source(&format!("${}$", text_content(&tex).trim().replace('\n', " ")), look)
+            }
             None => {
                 self.losses.add(Lost::Equations, 1);
                 self.out.has_formats = true;

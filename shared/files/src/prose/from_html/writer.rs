@@ -148,8 +148,11 @@ impl HtmlWriter {
         let is_tight = space.is_empty() && html.starts_with(char::is_alphanumeric);
         let ends_emphasis =
             kept < self.open.len() && self.open.last().is_some_and(|(start, _)| start != "<code>");
-        let end =
-            if is_tight && ends_emphasis { trim_trailing_punctuation(&self.html).len() } else { self.html.len() };
+        let end = if is_tight && ends_emphasis {
+            trim_trailing_punctuation(&self.html).len()
+        } else {
+            self.html.len()
+        };
         let signs = self.html.split_off(end);
         // Likewise at the start: `a**(b**` is not bold.
         let begins_emphasis = kept < wanted.len() && !look.is_code && look.link.is_none();
@@ -203,7 +206,9 @@ pub(super) fn source(markdown: &str) -> String {
 fn tags(look: &InlineFormat) -> Vec<(String, String)> {
     let tag = |name: &str| (format!("<{name}>"), format!("</{name}>"));
     let formats = [
-        look.link.as_ref().map(|address| (format!("<a href=\"{}\">", escape_text(address)), "</a>".to_owned())),
+        look.link
+            .as_ref()
+            .map(|address| (format!("<a href=\"{}\">", escape_text(address)), "</a>".to_owned())),
         look.is_struck.then(|| (source("~~"), source("~~"))),
         look.is_bold.then(|| tag("strong")),
         look.is_italic.then(|| tag("em")),

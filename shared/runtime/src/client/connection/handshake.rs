@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 
 use super::link::Connector;
-use super::{RespConnection, Failure};
+use super::{Failure, RespConnection};
 use crate::client::address::Address;
 use crate::client::config::ClientConfig;
 use crate::time::Instant;
@@ -29,7 +29,7 @@ impl Connector for NodeConnector {
         Ok((connect(&self.address, &self.config).await?, Vec::new()))
     }
 
-    fn lost(&self) {
+    fn on_connection_lost(&self) {
         self.lost.notify_one();
     }
 }

@@ -7,7 +7,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::RespConnection;
 use super::pipeline::Pipeline;
-use super::request::{RequestResult, Failure, QueuedRequest, Replies, LinkRequest};
+use super::request::{Failure, LinkRequest, QueuedRequest, Replies, RequestResult};
 use crate::client::backoff::Backoff;
 use crate::rng::Rng;
 use crate::task;

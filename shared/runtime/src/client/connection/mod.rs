@@ -20,7 +20,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 pub(crate) use self::handshake::{NodeConnector, connect};
 pub use self::link::{Connector, NodeLink};
-pub use self::request::{RequestResult, Failure, Replies, Reply, LinkRequest};
+pub use self::request::{Failure, LinkRequest, Replies, Reply, RequestResult};
 use crate::net::TcpStream;
 use crate::time::{Instant, timeout_at};
 use crate::tls::ClientTls;

@@ -12,7 +12,7 @@ use bytes::{Buf, BytesMut};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
 use super::RespConnection;
-use super::request::{RequestResult, Failure, QueuedRequest, Replies, Reply, LinkRequest};
+use super::request::{Failure, LinkRequest, QueuedRequest, Replies, Reply, RequestResult};
 use crate::net::Interest;
 use crate::nonblocking;
 use crate::time::{Duration, Instant, sleep_until};

@@ -83,7 +83,8 @@ mod tests {
     #[test]
     fn foreign_entries_are_skipped_but_counted() {
         let page =
-            LogPage::from_reply(Value::Array(vec![entry("1-0", &["u", "x"]), entry("2-0", &["other", "y"])])).unwrap();
+            LogPage::from_reply(Value::Array(vec![entry("1-0", &["u", "x"]), entry("2-0", &["other", "y"])]))
+                .unwrap();
         assert_eq!((page.count, page.last), (2, Some(LogId { ms: 2, sequence: 0 })));
         let id = LogId { ms: 1, sequence: 0 };
         assert_eq!(page.entries, [LogEntry::new(id, Bytes::from_static(b"x"))]);

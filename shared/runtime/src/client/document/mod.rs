@@ -31,11 +31,11 @@ mod barrier;
 mod client;
 pub mod log;
 pub mod log_id;
-mod write_probe;
 pub(crate) mod publisher;
 mod segment;
 pub mod state;
 mod unsaved;
+mod write_probe;
 
 pub use client::{CatchUp, DocumentClient, OpenedDocument};
 pub use log::LogEntry;

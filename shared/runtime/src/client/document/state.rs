@@ -80,7 +80,9 @@ impl StoredState {
             .take(*COMPRESSED_BYTES.end() as u64 + 1)
             .read_to_end(&mut whole)
         {
-            Ok(length) if COMPRESSED_BYTES.contains(&length) => Ok(StoredState { covers, update: whole.into() }),
+            Ok(length) if COMPRESSED_BYTES.contains(&length) => {
+                Ok(StoredState { covers, update: whole.into() })
+            }
             _ => Err(BadState::Compression),
         }
     }
@@ -113,7 +115,10 @@ mod tests {
     fn state_round_trips() {
         let covers = LogId { ms: 1_700_000_000_000, sequence: 3 };
         let bytes = Bytes::from(StoredState::encode(covers, b"update"));
-        assert_eq!(StoredState::decode(&bytes), Ok(StoredState { covers, update: Bytes::from_static(b"update") }));
+        assert_eq!(
+            StoredState::decode(&bytes),
+            Ok(StoredState { covers, update: Bytes::from_static(b"update") })
+        );
         assert_eq!(StoredState::decode_header(&bytes[..HEADER_BYTES]), Ok(covers));
         assert_eq!(&bytes[..9], [1, 0, 0, 1, 0x8b, 0xcf, 0xe5, 0x68, 0]);
     }

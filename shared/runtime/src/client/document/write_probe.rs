@@ -9,7 +9,7 @@ use super::barrier;
 use super::log::UPDATE_FIELD;
 use crate::client::address::Address;
 use crate::client::command::{Command, Route};
-use crate::client::core::{Core, RecordingLane, Payload};
+use crate::client::core::{Core, Payload, RecordingLane};
 use crate::client::error::ClientError;
 use crate::client::handle::Client;
 use crate::client::nodes::Lane;

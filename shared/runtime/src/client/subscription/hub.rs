@@ -84,7 +84,11 @@ impl Hub {
         Hub { core, subscribers }
     }
 
-    pub(crate) async fn subscribe(&self, kind: SubscriptionKind, name: &[u8]) -> Result<Subscription, ClientError> {
+    pub(crate) async fn subscribe(
+        &self,
+        kind: SubscriptionKind,
+        name: &[u8],
+    ) -> Result<Subscription, ClientError> {
         let deadline = Instant::now() + self.core.config.call_deadline;
         let queue = Arc::new(SubscriptionQueue::default());
         let subscription = Subscription { queue: Arc::clone(&queue), _hub: self.clone() };

@@ -11,7 +11,7 @@ use super::hub::Subscriber;
 use super::notice::PubSubNotice;
 use super::topic::SubscriptionTopic;
 use crate::client::address::Address;
-use crate::client::connection::{RespConnection, Failure, connect};
+use crate::client::connection::{Failure, RespConnection, connect};
 use crate::client::core::Core;
 use crate::client::redirect::RetryDecision;
 use crate::net::Interest;
@@ -246,7 +246,9 @@ impl SubscriberConnection {
                     let (channel, payload) = (detach_from_buffer(channel), detach_from_buffer(payload));
                     let state = self.topics.get(&topic);
                     let subscribers = state.map_or(&[][..], |state| &state.subscribers);
-                    subscribers.iter().for_each(|subscriber| subscriber.queue.push_message(&channel, &payload));
+                    subscribers
+                        .iter()
+                        .for_each(|subscriber| subscriber.queue.push_message(&channel, &payload));
                 }
                 PubSubNotice::Subscribed(topic) => self.on_subscribed(&topic),
                 PubSubNotice::Unsubscribed(topic) => back.extend(self.on_unsubscribed(&topic)),
@@ -310,7 +312,8 @@ impl SubscriberConnection {
             Some(slot) => map.owner(slot).is_some_and(|owner| *owner != self.address),
             None => !here,
         };
-        let topics: Vec<SubscriptionTopic> = self.topics.keys().filter(|topic| moved(topic)).cloned().collect();
+        let topics: Vec<SubscriptionTopic> =
+            self.topics.keys().filter(|topic| moved(topic)).cloned().collect();
         topics.into_iter().flat_map(|topic| self.release_topic(topic)).collect()
     }
 

@@ -29,7 +29,8 @@ impl PubSubNotice {
         let mut values = values.into_iter();
         let Some(word) = values.next().and_then(Value::into_bytes) else { return PubSubNotice::Other };
         let mut bytes = || values.next().and_then(Value::into_bytes);
-        let topic = |kind: SubscriptionKind, name: Option<Bytes>| name.map(|name| SubscriptionTopic { kind, name });
+        let topic =
+            |kind: SubscriptionKind, name: Option<Bytes>| name.map(|name| SubscriptionTopic { kind, name });
         let notice = match &word[..] {
             b"message" => message(topic(SubscriptionKind::Plain, bytes()), None, bytes()),
             b"smessage" => message(topic(SubscriptionKind::Sharded, bytes()), None, bytes()),
@@ -46,7 +47,11 @@ impl PubSubNotice {
     }
 }
 
-fn message(topic: Option<SubscriptionTopic>, channel: Option<Bytes>, payload: Option<Bytes>) -> Option<PubSubNotice> {
+fn message(
+    topic: Option<SubscriptionTopic>,
+    channel: Option<Bytes>,
+    payload: Option<Bytes>,
+) -> Option<PubSubNotice> {
     let topic = topic?;
     let channel = channel.unwrap_or_else(|| topic.name.clone());
     Some(PubSubNotice::Message { topic, channel, payload: payload? })

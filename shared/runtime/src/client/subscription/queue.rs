@@ -57,7 +57,9 @@ impl SubscriptionQueue {
         } else {
             state.messages += 1;
             state.bytes += payload.len();
-            state.events.push_back(SubscriptionEvent::Message { channel: channel.clone(), payload: payload.clone() });
+            state
+                .events
+                .push_back(SubscriptionEvent::Message { channel: channel.clone(), payload: payload.clone() });
         }
         drop(state);
         self.filled.notify_one();

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use html5gum::{HtmlString, StartTag, Token, Tokenizer};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX};
 
-use crate::entry::{InputContext, CellInput};
+use crate::entry::{CellInput, InputContext};
 use crate::format::{NumberFormat, format_value};
 use crate::{Position, Style};
 
@@ -123,7 +123,8 @@ pub fn split_field(text: &str, separator: char) -> (Cow<'_, str>, &str) {
 impl HtmlCell {
     /// Returns the exact value if the source app provided one, otherwise the text parsed as input.
     fn value(&self, typed: CellInput, says_values: bool, context: &InputContext) -> CellInput {
-        let as_text = || if self.text.is_empty() { CellInput::Nothing } else { CellInput::Text(self.text.clone()) };
+        let as_text =
+            || if self.text.is_empty() { CellInput::Nothing } else { CellInput::Text(self.text.clone()) };
         match &self.exact {
             // An error also has a value, which is 0.
             Some(ExactValue::Number(..)) if self.text.starts_with('#') || self.text.starts_with("Err:") => {
@@ -256,9 +257,10 @@ fn exact_value(tag: &StartTag<()>) -> Option<ExactValue> {
         let (language, code) = libreoffice_format(&format);
         return match code {
             Some("BOOLEAN") => Some(ExactValue::Bool(number(&value)? != 0.0)),
-            code => {
-                Some(ExactValue::Number(number(&value)?, code.filter(|_| is_english(language)).and_then(specific_format)))
-            }
+            code => Some(ExactValue::Number(
+                number(&value)?,
+                code.filter(|_| is_english(language)).and_then(specific_format),
+            )),
         };
     }
     if let Some(value) = attribute(tag, "data-sheets-value") {

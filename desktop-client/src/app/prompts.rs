@@ -41,14 +41,21 @@ pub enum DocumentAction {
 }
 
 impl App {
-    pub(super) fn open_dialog(&self, ask: ServiceDialog, root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
+    pub(super) fn open_dialog(
+        &self,
+        ask: ServiceDialog,
+        root: &adw::ApplicationWindow,
+        sender: &ComponentSender<App>,
+    ) {
         let Some(around) = self.session.as_ref().map(|session| (root, session.api())) else { return };
         match ask {
             ServiceDialog::Trash => trash::open(around),
             ServiceDialog::Members => members::open(around, self.server.base_url().unwrap_or_default()),
             ServiceDialog::Audit => members::open_audit(around),
             ServiceDialog::Cluster => cluster::open(around),
-            ServiceDialog::Account => account::open(around, &self.server, &self.start, sender.input_sender().clone()),
+            ServiceDialog::Account => {
+                account::open(around, &self.server, &self.start, sender.input_sender().clone())
+            }
         }
     }
 
