@@ -33,3 +33,10 @@ pub(crate) fn binaries(names: &[&str]) -> TaskResult {
     }
     run_to_completion(build)
 }
+
+/// Builds all binaries exactly as the tests do.
+pub(crate) fn test_binaries() -> TaskResult {
+    let mut build = cargo(&["build", "--bins"]);
+    build.args(WITH_TEST_FEATURES);
+    run_to_completion(build)
+}

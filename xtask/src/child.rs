@@ -87,8 +87,8 @@ impl Service {
         if self.started.elapsed() < LIVES_AT_LEAST {
             return Err(how);
         }
-        eprintln!("xtask: {how}; restarting it");
         self.child = spawn(&self.program, &self.arguments)?;
+        eprintln!("xtask: {how}; restarted it with pid {}", self.pid());
         self.started = Instant::now();
         Ok(())
     }

@@ -6,6 +6,8 @@
 //! - [`run`]: starts a local cluster, the document service and the desktop app.
 //! - [`web`]: builds the web app.
 //! - [`screenshots`]: takes the documentation screenshots.
+//! - [`book`]: builds the documentation with mdBook.
+//! - [`markdown`]: finds links and headings in the documentation.
 //! - [`build`]: development builds, shared by `run` and `test`.
 //! - [`test`]: runs all tests.
 //! - [`package`]: builds and tests the Debian packages and the archive.
@@ -21,9 +23,11 @@
 use std::process::ExitCode;
 
 mod bench;
+mod book;
 mod build;
 mod child;
 mod ecosystem;
+mod markdown;
 mod openapi;
 mod package;
 mod redis_suite;
@@ -63,14 +67,15 @@ cargo xtask COMMAND
   sim processes [--minutes M] [--seed S]
                      run real nodes and services, killing or pausing one every 5 s while 20 users type
   bench [--short] [PART]…
-                     run the benchmarks and update docs/BENCHMARKS.md (short: one round, print only)
+                     run the benchmarks and update their report and chart (short: one round, print only)
   package [--programs DIR]
                      build the Debian packages and an archive in target/package, from a release
                      build or from the binaries in DIR
-  tidy               check import rules, module docs, file sizes, line widths and translations
+  tidy               check import rules, module docs, file sizes, line widths, links and translations
   po                 update the translation catalogs in po/ from the source code
   web                build the web app; `cargo build` then embeds it in the service
-  pictures           regenerate the screenshots in docs/pictures
+  pictures [NAME]…   regenerate the screenshots in docs/pictures, or only the named ones
+  book               build the documentation in target/book; requires mdbook
   setup              install missing dependencies only
 ";
 
@@ -86,10 +91,11 @@ fn main() -> ExitCode {
         "sim" => sim::sim(rest),
         "bench" => bench::bench(rest),
         "package" => package::package(rest),
+        "book" => book::build(),
         "tidy" => tidy::tidy(),
         "po" => translations::update(),
         "web" => web::build(),
-        "pictures" => screenshots::take(),
+        "pictures" => screenshots::take(rest),
         "setup" => setup::packages(setup::Purpose::Test).and_then(|()| setup::node_packages()),
         "help" | "--help" | "-h" => {
             print!("{USAGE}");

@@ -48,6 +48,9 @@ const ERROR: &str = "#[error(";
 /// Each line starts with a color name.
 const PALETTE: &str = "shared/sheet/src/style/palette.tsv";
 
+/// The second column has the labels of toolbar buttons and menu items.
+const CONTROLS: &str = "shared/ui/controls.tsv";
+
 const SHORTCUTS: &str = "desktop-client/src/ui/shortcuts.ui";
 
 /// Desktop files translated at packaging time: the msgfmt format option, the file, and its directory in
@@ -120,14 +123,17 @@ fn template() -> Result<PathBuf, String> {
     let web = fs::read_dir(root().join(WEB_MESSAGES)).map_err(|error| format!("{WEB_MESSAGES}: {error}"))?;
     let mut files: Vec<PathBuf> = web.flatten().map(|entry| entry.path()).collect();
     for folder in CODE {
-        files.extend(source_files(&root().join(folder))?);
+        files.extend(source_files(&root().join(folder), &["rs"])?);
     }
     let mut messages = BTreeMap::new();
     for file in files {
         messages.extend(extract_messages(&read(&file)?));
     }
-    let palette = read(&root().join(PALETTE))?;
-    messages.extend(palette.lines().filter_map(|line| Some((line.split('\t').next()?.to_owned(), None))));
+    for (table, column) in [(PALETTE, 0), (CONTROLS, 1)] {
+        let table = read(&root().join(table))?;
+        let labels = table.lines().filter_map(|line| line.split('\t').nth(column));
+        messages.extend(labels.map(|label| (label.to_owned(), None)));
+    }
     let mut entries = String::from("msgid \"\"\nmsgstr \"Content-Type: text/plain; charset=UTF-8\\n\"\n");
     for (one, many) in messages {
         let has_placeholder = many.as_ref().unwrap_or(&one).contains('{');

@@ -13,7 +13,7 @@ use crate::{TaskResult, setup};
 pub(crate) const FOLDER: &str = "doc-service/web";
 
 /// Build inputs, relative to [`FOLDER`].
-const INPUTS: [&str; 7] = [
+const INPUTS: [&str; 8] = [
     "src",
     "build.mjs",
     "package-lock.json",
@@ -21,6 +21,7 @@ const INPUTS: [&str; 7] = [
     "../../po",
     "../../shared/sheet/src/formula/functions.tsv",
     "../../shared/sheet/src/style/palette.tsv",
+    "../../shared/ui",
 ];
 
 /// Records the time of the last build. Git ignores it together with the packages.

@@ -48,7 +48,7 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
          - Valkey loses nothing as long as the jobs added during the stall fit in the replica's socket \
          buffers.\n\
          - Celery does not support Redis Cluster, so it runs only on our nodes, with `cluster-proxy`. It \
-         can lose a job that is in transit to a worker ([QUEUES.md](QUEUES.md#celery))."
+         can lose a job that is in transit to a worker ([Job queues](../building/queues.md#celery))."
     );
     Ok(vec![ReportSection { title: "Lost jobs".into(), peer: "Valkey 9.1", how, rows }])
 }

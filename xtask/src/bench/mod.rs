@@ -1,4 +1,4 @@
-//! Measures speed and size, and writes the results to `docs/BENCHMARKS.md`.
+//! Measures speed and size, and writes the results to `docs/internals/benchmarks.md`.
 //!
 //! Absolute timings mean little on a shared machine, so results are compared with a baseline where one
 //! exists. The two alternate in each round, and the result is the median of the per-round ratios.
@@ -17,7 +17,9 @@
 //! - [`migration`]: slot migration under load.
 //! - [`publish`]: the cluster-wide cost of a published message.
 //! - [`report`]: Markdown tables of results and goals.
+//! - [`chart`]: the README's speed chart.
 
+mod chart;
 mod desktop;
 mod documents;
 mod encryption;

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
+use super::chart;
 use crate::TaskResult;
 use crate::repository::root;
 
@@ -72,9 +73,10 @@ pub(super) struct ReportSection {
     pub(super) rows: Vec<ReportRow>,
 }
 
-/// Prints the sections. If `writes` is set, also replaces the matching sections in `docs/BENCHMARKS.md`.
+/// Prints the sections. If `writes` is set, also replaces the matching sections in
+/// `docs/internals/benchmarks.md` and redraws the chart.
 pub(super) fn publish(sections: &[ReportSection], writes: bool) -> TaskResult {
-    let path = root().join("docs/BENCHMARKS.md");
+    let path = root().join("docs/internals/benchmarks.md");
     let mut parts = parse_sections(&fs::read_to_string(&path).unwrap_or_default());
     for section in sections {
         let text = markdown(section);
@@ -91,7 +93,9 @@ pub(super) fn publish(sections: &[ReportSection], writes: bool) -> TaskResult {
     for (_, text) in &parts {
         let _ = write!(page, "\n{text}");
     }
-    fs::write(&path, page).map_err(|error| format!("{}: {error}", path.display()))
+    fs::write(&path, &page).map_err(|error| format!("{}: {error}", path.display()))?;
+    let svg = chart::draw(&page)?;
+    fs::write(root().join(chart::PATH), svg).map_err(|error| format!("{}: {error}", chart::PATH))
 }
 
 fn parse_sections(page: &str) -> Vec<(String, String)> {

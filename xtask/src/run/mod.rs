@@ -16,8 +16,8 @@ use crate::repository::{profile_dir, root};
 use crate::{build, setup, web};
 
 /// Cargo binary names.
-pub(crate) const NODE: &str = "rustidocs-node";
-pub(crate) const SERVICE: &str = "rustidocs-server";
+const NODE: &str = "rustidocs-node";
+const SERVICE: &str = "rustidocs-server";
 const WINDOW: &str = "rustidocs";
 
 /// Port of the document service.
@@ -44,7 +44,7 @@ pub(crate) fn run(arguments: &[String]) -> TaskResult {
     let mut nodes = cluster::start(&profile_dir("debug").join(NODE), &root().join(".local/cluster"))?;
     let mut documents = start_service()?;
     samples::create_samples(document)
-        .map_err(|error| format!("failed to create document “{document}”: {error}"))?;
+        .map_err(|error| format!("failed to create the sample documents: {error}"))?;
     let server = format!("ws://127.0.0.1:{SERVICE_PORT}");
     let page = format!("http://127.0.0.1:{SERVICE_PORT}/d/{document}");
     let (first, last) = (cluster::PORT, cluster::ports().next_back().unwrap_or(cluster::PORT));
@@ -54,6 +54,10 @@ pub(crate) fn run(arguments: &[String]) -> TaskResult {
          \n  With Yjs:            new WebsocketProvider('{server}/ws', '{document}', doc)\
          \n  With redis-cli:      redis-cli -c -p {first} GET 'doc:{{{document}}}'",
     );
+    println!("\n  To try a failover, kill a node while you type:");
+    for (node, port) in nodes.iter().zip(cluster::ports()) {
+        println!("    kill -9 {:<8} # port {port}", node.pid());
+    }
     let mut editor = None;
     if has_display() {
         println!("\nxtask: building the desktop app");
@@ -128,7 +132,7 @@ fn has_display() -> bool {
 }
 
 /// Waits until a server listens on its port.
-pub(crate) fn wait_until_listening(server: &mut Service, port: u16) -> TaskResult {
+fn wait_until_listening(server: &mut Service, port: u16) -> TaskResult {
     let deadline = Instant::now() + START_DEADLINE;
     while TcpStream::connect(local(port)).is_err() {
         if let Some(how) = server.exit_reason() {

@@ -1,53 +1,89 @@
-//! Sample documents for a new cluster: a welcome document and a budget.
+//! Sample documents for a new cluster: a welcome document and a budget. The screenshots use the same files.
 
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 
-use super::{FIRST_DOCUMENT, SERVICE_PORT, START_DEADLINE, local};
+use super::{FIRST_DOCUMENT, SERVICE_PORT, START_DEADLINE, cluster, local};
 
+const AUTHOR: &str = "RustiDocs Team";
 const WELCOME: &str = include_str!("welcome.md");
+const COMMENT: &str = "Comments stay with their text as you edit. Try replying to this one.";
 
-const BUDGET: &str = r#"{"values": [
-    ["Item", "Planned", "Paid", "Still to pay"],
-    ["Cabinets", 4200, 2100, "=B2-C2"],
-    ["Worktop", 980, 980, "=B3-C3"],
-    ["Tiles", "=14*42", 0, "=B4-C4"],
-    ["Plumber", 1150, 400, "=B5-C5"],
-    ["Lamps", 240, 0, "=B6-C6"],
-    ["Total", "=SUM(B2:B6)", "=SUM(C2:C6)", "=SUM(D2:D6)"]
-]}"#;
+/// Commands that fill in the budget, and commands that lay out its chart.
+const BUDGET: &str = include_str!("budget.json");
+const CHART: &str = include_str!("chart.json");
 
-const BUDGET_LOOKS: &str = r#"[{"do": "bold", "range": "A1:D1"}, {"do": "bold", "range": "A7:D7"}]"#;
+/// Placeholder for the id that the service assigns to the chart.
+const CHART_ID: &str = "CHART_ID";
 
 /// Creates the samples, plus a text document with this name so it opens immediately. Existing documents are
 /// left unchanged.
 pub(super) fn create_samples(document: &str) -> io::Result<()> {
-    let create = |kind: &str, id: &str, title: &str| {
-        let body = format!(r#"{{"kind": "{kind}", "id": "{id}", "title": "{title}"}}"#);
-        send("POST /documents", "application/json", &body)
-    };
     if create("sheet", "budget", "Sample budget")? {
-        send("PUT /documents/budget/values/A1", "application/json", BUDGET)?;
-        send("POST /documents/budget/edits", "application/json", BUDGET_LOOKS)?;
+        edit("budget", BUDGET)?;
+        edit("budget", &CHART.replace(CHART_ID, &chart_id()?))?;
     }
     if create("text", FIRST_DOCUMENT, "Welcome")? {
-        send(&format!("PUT /documents/{FIRST_DOCUMENT}/content"), "text/markdown", WELCOME)?;
+        let text = WELCOME.replace(CHART_ID, &chart_id()?);
+        edit(FIRST_DOCUMENT, &format!(r#"[{{"do": "append", "text": {text:?}}}]"#))?;
+        send(
+            &format!("POST /documents/{FIRST_DOCUMENT}/comments"),
+            &format!(r#"{{"do": "add", "find": "add a comment", "name": "{AUTHOR}", "text": "{COMMENT}"}}"#),
+        )?;
     }
     // The web app reports invalid names.
     create("text", document, document).map(drop)
 }
 
-/// Sends a request to the service. Returns true if it succeeds.
-fn send(what: &str, media_type: &str, body: &str) -> io::Result<bool> {
-    let mut service = TcpStream::connect(local(SERVICE_PORT))?;
+/// Creates an empty document. Returns false if the id is taken or invalid.
+fn create(kind: &str, id: &str, title: &str) -> io::Result<bool> {
+    let body = format!(r#"{{"kind": "{kind}", "id": "{id}", "title": "{title}"}}"#);
+    Ok(send("POST /documents", &body)?.starts_with("HTTP/1.1 2"))
+}
+
+/// The id of the budget's chart. Empty if the user has deleted the chart.
+fn chart_id() -> io::Result<String> {
+    let response = send("GET /documents/budget/charts", "")?;
+    let id = response.split_once("/charts/").and_then(|(_, rest)| rest.split('"').next());
+    Ok(id.unwrap_or_default().to_owned())
+}
+
+/// Runs editor commands through `docs:control`, which, unlike HTTP, accepts an author without a token.
+fn edit(document: &str, commands: &str) -> io::Result<()> {
+    let id = format!("samples:{}:{document}:{}", std::process::id(), commands.len());
+    let request = format!(
+        r#"{{"id": "{id}", "reply": "{id}", "op": "edit", "document": "{document}", "name": "{AUTHOR}",
+            "commands": {commands}}}"#
+    );
+    // RESP3 lets a subscriber publish.
+    let mut node = connect(cluster::PORT)?;
+    write!(node, "HELLO 3\r\nSUBSCRIBE {id}\r\nPUBLISH docs:control {request:?}\r\n")?;
+    for line in BufReader::new(node).lines() {
+        match line? {
+            line if line.contains(r#""ok":"#) => return Ok(()),
+            line if line.contains(r#""error":"#) => return Err(io::Error::other(line)),
+            _ => {}
+        }
+    }
+    Err(io::ErrorKind::UnexpectedEof.into())
+}
+
+/// Sends an HTTP request to the service, and returns the whole response.
+fn send(request: &str, json: &str) -> io::Result<String> {
+    let mut service = connect(SERVICE_PORT)?;
     write!(
         service,
-        "{what} HTTP/1.1\r\nHost: 127.0.0.1:{SERVICE_PORT}\r\nConnection: close\r\n\
-         Content-Type: {media_type}\r\nContent-Length: {}\r\n\r\n{body}",
-        body.len()
+        "{request} HTTP/1.1\r\nHost: 127.0.0.1:{SERVICE_PORT}\r\nConnection: close\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{json}",
+        json.len()
     )?;
-    service.set_read_timeout(Some(START_DEADLINE))?;
-    let mut answer = String::new();
-    service.read_to_string(&mut answer)?;
-    Ok(answer.starts_with("HTTP/1.1 2"))
+    let mut response = String::new();
+    service.read_to_string(&mut response)?;
+    Ok(response)
+}
+
+fn connect(port: u16) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect(local(port))?;
+    stream.set_read_timeout(Some(START_DEADLINE))?;
+    Ok(stream)
 }

@@ -364,7 +364,7 @@ mod tests {
             assert!(
                 faults
                     .iter()
-                    .all(|fault| fault.contains("shared/src/f3.rs takes Name from shared/src/f4.rs"))
+                    .all(|fault| fault.contains("shared/src/f3.rs imports Name from shared/src/f4.rs"))
             );
         }
     }
@@ -405,7 +405,7 @@ mod tests {
         let faults = violations(&files);
         assert_eq!(faults.len(), 1);
         assert!(
-            faults[0].ends_with("cluster/src/config.rs takes BlockedOn from cluster/src/server/blocked.rs"),
+            faults[0].ends_with("cluster/src/config.rs imports BlockedOn from cluster/src/server/blocked.rs"),
             "{faults:?}"
         );
     }

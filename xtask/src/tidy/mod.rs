@@ -4,6 +4,7 @@
 //!
 //! - [`crates`]: dependencies between our crates, and one list of versions.
 //! - [`imports`]: import cycles, and layering in the node and the service.
+//! - [`links`]: links in and to the documentation.
 //! - [`sources`]: module docs, file sizes, and names that only the runtime façade may use.
 //! - [`widths`]: line width of comments and Markdown prose.
 
@@ -15,18 +16,25 @@ use crate::{TaskResult, translations};
 
 mod crates;
 mod imports;
+mod links;
 mod sources;
 mod widths;
+
+/// Directories of sample documents, which link to service URLs and must not be wrapped.
+const SAMPLES: [&str; 2] = ["xtask/src/", "doc-service/tests/"];
 
 /// Checks all rules and prints every violation.
 pub(crate) fn tidy() -> TaskResult {
     let mut faults = Vec::new();
     crates::check(&root(), &mut faults)?;
     let mut files = Vec::new();
-    for path in source_files(&root())? {
+    for path in source_files(&root(), &["rs", "md", "ts", "mjs", "py", "toml", "yml", "yaml", "txt"])? {
         let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         files.push((path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned(), text));
     }
+    files.retain(|(name, _)| !(name.ends_with(".md") && SAMPLES.iter().any(|dir| name.starts_with(dir))));
+    links::check(&files, |path| root().join(path).exists(), &mut faults);
+    files.retain(|(name, _)| name.ends_with(".rs") || name.ends_with(".md"));
     files.iter().for_each(|(name, text)| widths::check(name, text, &mut faults));
     files.retain(|(name, _)| name.ends_with(".rs"));
     files.iter().for_each(|(name, text)| sources::check(name, text, &mut faults));
@@ -44,8 +52,8 @@ pub(crate) fn tidy() -> TaskResult {
     }
 }
 
-/// All Rust and Markdown files in a directory.
-pub(crate) fn source_files(folder: &Path) -> Result<Vec<PathBuf>, String> {
+/// All files under a directory that have one of these extensions.
+pub(crate) fn source_files(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, String> {
     let mut files = Vec::new();
     let mut folders = vec![folder.to_path_buf()];
     while let Some(folder) = folders.pop() {
@@ -54,11 +62,11 @@ pub(crate) fn source_files(folder: &Path) -> Result<Vec<PathBuf>, String> {
             let path = entry.path();
             let name = entry.file_name();
             if path.is_dir() {
-                let skipped = ["target", "node_modules"].iter().any(|skip| name == *skip);
+                let skipped = ["target", "node_modules", "dist"].iter().any(|skip| name == *skip);
                 if !skipped && !name.to_string_lossy().starts_with('.') {
                     folders.push(path);
                 }
-            } else if path.extension().is_some_and(|extension| extension == "rs" || extension == "md") {
+            } else if path.extension().is_some_and(|found| extensions.iter().any(|wanted| found == *wanted)) {
                 files.push(path);
             }
         }
