@@ -1,4 +1,4 @@
-//! Measures the hit rates of eviction policies, for `docs/CACHE.md`.
+//! Measures the hit rates of eviction policies, for `docs/building/cache.md`.
 //!
 //!     cargo build -p cluster && cargo run -p cluster --example hit_rates
 //!

@@ -36,12 +36,12 @@ pub struct DesktopArgs {
     /// CA certificates for verifying the server. Default: SSL_CERT_FILE, or the system's trusted CAs
     #[arg(long, value_name = "FILE")]
     tls_ca_cert: Option<PathBuf>,
-    /// Your display name. Default: your login name
+    /// Your display name. Default: the name you entered in the app, or your login name
     #[arg(long, env = "RUSTIDOCS_NAME")]
-    name: Option<String>,
+    pub(crate) name: Option<String>,
     /// Your cursor color. Default: based on your name
     #[arg(long, env = "RUSTIDOCS_COLOR", value_name = "#RRGGBB")]
-    color: Option<String>,
+    pub(crate) color: Option<String>,
     /// Type of DOCUMENT if it is new: text or sheet
     #[arg(long, default_value = "text")]
     kind: DocumentKind,
@@ -92,6 +92,11 @@ pub struct Defaults {
 }
 
 impl DesktopArgs {
+    /// Returns true if the flags name a server or a document.
+    pub fn has_destination(&self) -> bool {
+        self.server.is_some() || self.document.is_some()
+    }
+
     /// Returns these flags with a link in place of server, token and document.
     pub fn with_link(&self, link: &PageAddress) -> DesktopArgs {
         let tls_ca_cert = self

@@ -34,6 +34,8 @@ pub enum PageInput {
     Place(serde_json::Value),
     /// The document's initial content has loaded.
     Arrived,
+    /// The user is back from another document. The page reports its summary and undo state again.
+    Returned,
     /// Whether the following updates are live, rather than those that were missed while offline.
     Online(bool),
     /// Grabs keyboard focus. The page replies with [`PageOutput::TakesKeys`] as soon as it is ready.

@@ -53,7 +53,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A node on {{ $labels.machine }} is not responding."
-          action: Start it, or replace it (see docs/MACHINES.md). Keep all other machines running.
+          action: Start it, or replace it (see docs/hosting/cluster.md). Keep all other machines running.
 
       # A cluster of fewer than three machines is always at risk, as its owner knows.
       - alert: RustidocsClusterAtRisk
@@ -85,7 +85,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: No backup has ever completed.
-          action: Run rustidocs-server backup every day (see docs/BACKUP.md).
+          action: Run rustidocs-server backup every day (see docs/hosting/backup.md).
 
       - alert: RustidocsDiskLow
         expr: >-
@@ -114,7 +114,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The log on {{ $labels.instance }} is corrupt or cannot be written."
-          action: Check INFO persistence. Free up space and restart the node, or repair it (see docs/BACKUP.md).
+          action: Check INFO persistence. Free up space and restart the node, or repair it (see docs/hosting/backup.md).
 
       - alert: RustidocsNodeClusterDown
         expr: rustidocs_node_cluster_up == 0

@@ -1,4 +1,4 @@
-# Prometheus configuration. Fill in your own targets. See docs/MONITORING.md to create the two tokens.
+# Prometheus configuration. Fill in your own targets. See docs/hosting/monitoring.md to create the two tokens.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,4 +1,4 @@
-# Three machines as containers on one host, for trying out failover. See docs/INSTALL.md for the commands.
+# Three machines as containers on one host, for trying out failover. See docs/hosting/install.md for the commands.
 name: rustidocs-three
 
 x-machine: &machine

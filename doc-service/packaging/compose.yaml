@@ -1,4 +1,4 @@
-# One service and its node. See docs/INSTALL.md for the commands.
+# One service and its node. See docs/hosting/install.md for the commands.
 name: rustidocs
 
 services:

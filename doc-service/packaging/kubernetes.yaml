@@ -1,4 +1,4 @@
-# A three-machine RustiDocs cluster. See docs/INSTALL.md for the contents of the `rustidocs` secret.
+# A three-machine RustiDocs cluster. See docs/hosting/install.md for the contents of the `rustidocs` secret.
 
 # The user-facing address. Point your ingress at it.
 apiVersion: v1
@@ -121,7 +121,7 @@ spec:
               exec:
                 command: [sleep, "5"]
           resources:
-            # The nodes hold their share of all documents in memory: docs/HOSTING.md.
+            # The nodes hold their share of all documents in memory: docs/hosting/setup.md.
             requests: { cpu: 500m, memory: 2Gi }
           securityContext:
             allowPrivilegeEscalation: false

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
@@ -48,7 +48,9 @@ const catalogs = {
   name: 'catalogs',
   setup(build) {
     const sources = readdirSync('src/messages').map(name => readFileSync(join('src/messages', name), 'utf8'))
+    const labels = readFileSync('../../shared/ui/controls.tsv', 'utf8').split(/[\t\n]/)
     const isUsed = id =>
+      labels.includes(id) ||
       sources.some(source => source.includes(`'${id.replaceAll("'", "\\'")}'`) || source.includes(JSON.stringify(id)))
     build.onLoad({ filter: /\.po$/ }, ({ path }) => {
       const [[, [header]], ...entries] = parseCatalog(readFileSync(path, 'utf8'))
@@ -57,6 +59,23 @@ const catalogs = {
       const [, rule] = header.match(/\bplural=([n\d ()!=<>%&|?:]+);/)
       return { contents: `export const translations = ${JSON.stringify(translations)}, plural = n => Number(${rule})` }
     })
+  },
+}
+
+/**
+ * Keeps the startup code in one chunk, by making every lazily loaded module depend on all of it. Otherwise esbuild
+ * splits it into twenty, many of them smaller than their HTTP headers.
+ */
+const oneStartupChunk = {
+  name: 'one-startup-chunk',
+  setup(build) {
+    build.onResolve({ filter: /^\.[./\w-]*\/[\w-]+$/ }, ({ kind, path, resolveDir }) =>
+      kind === 'dynamic-import' ? { path: relative('.', join(resolveDir, path)), namespace: 'lazy' } : undefined,
+    )
+    build.onLoad({ filter: /.*/, namespace: 'lazy' }, ({ path }) => ({
+      contents: `import './src/document/page'; import './src/list/page'; export * from './${path}'`,
+      resolveDir: '.',
+    }))
   },
 }
 
@@ -69,7 +88,7 @@ const { metafile, outputFiles } = await build({
   target: ['chrome111', 'firefox115', 'safari16.4'],
   minify: true,
   charset: 'utf8',
-  plugins: [markdownAlone, helpAlone, catalogs],
+  plugins: [markdownAlone, helpAlone, catalogs, oneStartupChunk],
   loader: { '.tsv': 'text' },
   legalComments: 'none',
   entryNames: '[name]-[hash]',
@@ -160,10 +179,8 @@ function neededScripts() {
       add(next)
     }
   }
-  const first = `dist/${named('.js')}`
-  add(first)
-  for (const { path, kind } of metafile.outputs[first].imports) {
-    if (kind !== 'dynamic-import' || !/^dist\/(text|sheet)-/.test(path)) continue
+  add(`dist/${named('.js')}`)
+  for (const path of Object.keys(metafile.outputs).filter(path => /^dist\/(text|sheet)-/.test(path))) {
     found.add(path)
     add(path)
   }

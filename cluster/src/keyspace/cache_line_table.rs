@@ -2,8 +2,8 @@
 //!
 //! With a million keys, every lookup misses the CPU cache, and the number of misses determines its cost. A
 //! line holds three entries and two hash bytes for each, so a lookup reads one line and, if the hash matches,
-//! the entry. (hashbrown stores hashes separately and reads one more line.) See docs/BENCHMARKS.md for GET at
-//! pipeline depth 64 with a million keys.
+//! the entry. (hashbrown stores hashes separately and reads one more line.) See docs/internals/benchmarks.md
+//! for GET at pipeline depth 64 with a million keys.
 //!
 //! If an entry's line is full, it overflows to the next. Each full line counts these entries in `passed`, so
 //! a lookup knows where to stop and removal needs no tombstones.

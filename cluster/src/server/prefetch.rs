@@ -3,7 +3,7 @@
 //! With a million keys, a lookup stalls on memory twice: for the table's cache line and for the entry. A
 //! pipelining client has already sent its next requests, so these stalls can overlap. We prefetch the lines
 //! for a group of requests, then the entries they point to, then run the requests. A node with few keys has
-//! them in the CPU cache and skips this. See `docs/BENCHMARKS.md`, pipeline 16 and 64.
+//! them in the CPU cache and skips this. See `docs/internals/benchmarks.md`, pipeline 16 and 64.
 
 use std::ops::Range;
 

@@ -56,6 +56,7 @@ impl App {
             Err(words) => return self.window.toast(&to_sentence(&words)),
         };
         self.commit_input();
+        self.hidden.clear();
         self.close_page();
         self.window.sidebar.show(Vec::new(), None);
         let (api, to) = (session.api(), sender.input_sender().clone());
@@ -129,7 +130,7 @@ pub(super) fn open(
     );
     let link = field.downgrade();
     let sign_in = panel.button(tr("Sign in"), tr("Sign in"), async move |panel| {
-        let link = link.upgrade().and_then(|link| PageAddress::read(link.text().trim()));
+        let link = link.upgrade().and_then(|link| PageAddress::from_input(&link.text()));
         panel.open_link(
             link.ok_or(DirectoryError::Refused(tr("Links must start with http:// or https://.").to_owned()))?,
         )
@@ -215,6 +216,7 @@ impl Panel<Account> {
                 dialogs::prompt(&panel.window, [tr("Your name"), "", tr("Name"), tr("_Rename")], &name).await
             {
                 panel.api.change(Method::PATCH, &path, json!({ "name": name })).await?;
+                panel.parts.to.emit(AppMsg::Renamed(name));
                 panel.window.close();
             }
             Ok(())

@@ -10,8 +10,12 @@ use rustidocs_document::DocumentKind;
 use super::prompts::{DocumentAction, ServiceDialog};
 use super::{App, AppMsg};
 use crate::page::PageInput;
+use crate::text::preferences;
 
 type WindowAction = ActionEntry<adw::ApplicationWindow>;
+
+/// The key for the theme preference.
+const APPEARANCE: &str = "appearance";
 
 /// Shortcuts for the window's actions. `ui/shortcuts.ui` lists the same ones for the user.
 const KEYS: &[(&str, &[&str])] = &[
@@ -48,6 +52,7 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         does("delete-open", || AppMsg::AskAbout(DocumentAction::Delete, None)),
         does("share", || AppMsg::AskAbout(DocumentAction::Share, None)),
         does("history", || AppMsg::AskAbout(DocumentAction::History, None)),
+        does("your-name", || AppMsg::Ask(ServiceDialog::Name)),
         does("trash", || AppMsg::Ask(ServiceDialog::Trash)),
         does("members", || AppMsg::Ask(ServiceDialog::Members)),
         does("audit", || AppMsg::Ask(ServiceDialog::Audit)),
@@ -87,20 +92,26 @@ fn document_action(name: &str, sender: &ComponentSender<App>, ask: DocumentActio
         .build()
 }
 
-/// Creates the action that selects the light, dark or system theme.
+/// Restores the saved theme, and creates the action that selects the light, dark or system theme.
 fn appearance() -> WindowAction {
+    let saved = preferences::load(APPEARANCE).unwrap_or_else(|| "default".to_owned());
+    apply_theme(&saved);
     WindowAction::builder("appearance")
         .parameter_type(Some(glib::VariantTy::STRING))
-        .state("default".to_variant())
+        .state(saved.to_variant())
         .activate(|_, action, target| {
-            let Some(target) = target else { return };
-            let scheme = match target.str() {
-                Some("light") => adw::ColorScheme::ForceLight,
-                Some("dark") => adw::ColorScheme::ForceDark,
-                _ => adw::ColorScheme::Default,
-            };
-            adw::StyleManager::default().set_color_scheme(scheme);
-            action.set_state(target);
+            let Some(theme) = target.and_then(glib::Variant::str) else { return };
+            apply_theme(theme);
+            preferences::store(APPEARANCE, theme);
+            action.set_state(&theme.to_variant());
         })
         .build()
+}
+
+fn apply_theme(theme: &str) {
+    adw::StyleManager::default().set_color_scheme(match theme {
+        "light" => adw::ColorScheme::ForceLight,
+        "dark" => adw::ColorScheme::ForceDark,
+        _ => adw::ColorScheme::Default,
+    });
 }

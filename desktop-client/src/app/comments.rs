@@ -1,10 +1,7 @@
 //! Connects the comments panel to the server and the open page.
 
-use relm4::prelude::*;
-
-use super::{App, Page};
+use super::{App, OpenDocument};
 use crate::page::PageInput;
-use crate::session::DocumentHandle;
 use crate::session::comments::CommentStore;
 use crate::session::journal::StateDir;
 
@@ -16,15 +13,11 @@ impl App {
     }
 
     /// A cluster without a service has no comments.
-    pub(super) fn open_comments(&self, handle: &DocumentHandle, page: &Page) {
+    pub(super) fn open_comments(&self, OpenDocument { handle, subject, .. }: &OpenDocument) {
         if self.server.document_url(&handle.document).is_none() {
             return self.window.comments.close();
         }
-        let subject = match page {
-            Page::Text(page) => page.model().subject(),
-            Page::Sheet(page) => page.model().subject(),
-        };
-        self.window.comments.open(handle.document.clone(), handle.kind, subject);
+        self.window.comments.open(handle.document.clone(), handle.kind, subject.clone());
     }
 
     /// Routes undo and redo to the comment being written. Returns true if it handled them.

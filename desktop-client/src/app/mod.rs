@@ -6,6 +6,8 @@
 //! - [`actions`]: menu and shortcut actions. [`files`], [`text_files`]: opening, saving and printing.
 //! - [`prompts`]: document and team dialogs. [`account`]: the server, and signing in.
 //! - [`type_ahead`]: keystrokes buffered for the page. [`resume`]: state restored on the next launch.
+//! - [`pages`]: switching documents. [`welcome`]: the first launch.
+//! - [`user`]: the user's name and presence. [`trashed`]: the page for a document in the trash.
 //! - [`comments`]: connects the comments panel to the server and the page.
 
 use std::path::PathBuf;
@@ -15,39 +17,42 @@ use bytes::Bytes;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
+use rustidocs_document::history::schema::TrashStatus;
 use rustidocs_document::users::AccessRole;
-use rustidocs_sheet::{InputContext, Locale};
+use rustidocs_sheet::Locale;
 use shared::names::DocumentId;
 
 use crate::command_line::AppOptions;
 use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
-use crate::session::replica::{BrokenReplica, SheetReplica, TextReplica};
 use crate::session::startup_cache::{LastDocument, StartupCache};
 use crate::session::status::ConnectionStatus;
-use crate::session::status::DocumentStatus;
 use crate::session::url::PageAddress;
 use crate::session::{
-    Collaborator, DirectoryError, DirectoryRequest, DocumentEvents, DocumentHandle, EventBatch, ListFilter,
-    ServerAddress, SessionHandle, SessionSettings, colors,
+    Collaborator, DirectoryError, DirectoryRequest, DocumentEvents, EventBatch, ListFilter, ServerAddress,
+    SessionHandle, SessionSettings,
 };
-use crate::sheet::page::{SheetInit, SheetPage};
-use crate::text::{TextInit, TextPage};
 use crate::ui::dialogs;
 
 mod account;
 mod actions;
 mod comments;
 mod files;
+mod pages;
 mod prompts;
 mod resume;
 mod text_files;
+mod trashed;
 mod type_ahead;
+mod user;
+mod welcome;
 mod window;
 
 pub use account::LaunchContext;
 use files::ImportedDocument;
+use pages::{OpenDocument, Page};
 pub use prompts::{DocumentAction, ServiceDialog};
+use welcome::Welcome;
 use window::MainWindow;
 
 /// The application id, for the session bus and the desktop.
@@ -59,7 +64,7 @@ pub const APP_ID: &str = "org.rustidocs.RustiDocs";
 /// # Errors
 ///
 /// There is no display, or the session's thread cannot start.
-pub fn run(options: AppOptions, start: LaunchContext, locale: Locale) -> std::io::Result<()> {
+pub fn run(mut options: AppOptions, start: LaunchContext, locale: Locale) -> std::io::Result<()> {
     // Without this check relm4 would panic.
     gtk::init().map_err(|_| std::io::Error::other("no display is available"))?;
     if let Err(error) = crate::i18n::start() {
@@ -70,6 +75,7 @@ pub fn run(options: AppOptions, start: LaunchContext, locale: Locale) -> std::io
     // Windows can belong to different users or servers, so each runs in its own process.
     app.allow_multiple_instances(true);
     let (wake, wakes) = relm4::channel();
+    options.person = user::restore(&options.person, &start.flags);
     let settings = SessionSettings {
         server: options.server.clone(),
         person: options.person.clone(),
@@ -103,6 +109,10 @@ pub struct App {
     locale: Locale,
     window: MainWindow,
     open: Option<OpenDocument>,
+    /// The documents that the user has switched away from, most recent first.
+    hidden: Vec<OpenDocument>,
+    /// Replaces the window's content until there is a server to connect to.
+    welcome: Option<Welcome>,
     memory: StartupCache,
     /// The document from the previous run, until it has been reopened.
     last: Option<LastDocument>,
@@ -114,24 +124,6 @@ pub struct App {
     is_creating: bool,
     /// An imported file's edits, held until its document is created.
     from_file: Option<Vec<Bytes>>,
-}
-
-struct OpenDocument {
-    handle: DocumentHandle,
-    page: Page,
-    status: DocumentStatus,
-    /// True if there is something to show.
-    ready: bool,
-    /// True if the user can edit the page.
-    editable: bool,
-    /// The user's position from the previous run, held until the document loads.
-    place: Option<serde_json::Value>,
-}
-
-/// A page of any kind. All kinds accept the same messages.
-enum Page {
-    Text(Controller<TextPage>),
-    Sheet(Controller<SheetPage>),
 }
 
 /// Messages to the window.
@@ -161,8 +153,14 @@ pub enum AppMsg {
     Request(DirectoryRequest),
     /// Connects to a link's server. If true, the link is remembered.
     SignIn(PageAddress, bool),
+    /// Tries a link from the welcome screen.
+    Connect(PageAddress),
     /// Signs out of this server and deletes the local copies of its documents.
     SignOut(PageAddress),
+    /// The user changed their name.
+    Renamed(String),
+    /// A document that was closed or denied is in the trash.
+    Trashed(DocumentId, TrashStatus),
     /// Shows the user a notice.
     Notice(String),
     /// Removes all data other than the text or sheets from the open document.
@@ -200,8 +198,8 @@ impl Component for App {
     }
 
     fn init(init: Init, root: adw::ApplicationWindow, sender: ComponentSender<App>) -> ComponentParts<App> {
-        resume::restore_size(&root);
         let window = MainWindow::build(&root, &sender);
+        resume::restore_layout(&root, &window.flap);
         actions::install(&root, &sender);
         let news = sender.input_sender().clone();
         relm4::spawn_local(async move {
@@ -222,6 +220,8 @@ impl Component for App {
             locale: init.locale,
             window,
             open: None,
+            hidden: Vec::new(),
+            welcome: None,
             reachable: true,
             deleting: None,
             is_creating: false,
@@ -229,6 +229,7 @@ impl Component for App {
         };
         app.show_cached_list();
         app.connect_comments();
+        app.welcome_new_user(&sender);
         if let Some(invitation) = init.options.invitation {
             app.sign_in(invitation, true, &sender);
         } else if let Some((id, kind)) = init.options.document {
@@ -265,7 +266,10 @@ impl Component for App {
             AppMsg::AskAbout(ask, id) => self.run_document_action(ask, id, root, &sender),
             AppMsg::Request(request) => self.request(request),
             AppMsg::SignIn(link, is_remembered) => self.sign_in(link, is_remembered, &sender),
+            AppMsg::Connect(link) => self.try_server(link, &sender),
             AppMsg::SignOut(here) => self.sign_out(here, &sender),
+            AppMsg::Renamed(name) => self.rename_user(name, &sender),
+            AppMsg::Trashed(id, status) => self.show_trashed(&id, &status, &sender),
             AppMsg::Notice(words) => self.window.toast(&words),
             AppMsg::RemoveOtherRoots => {
                 // The focused button is about to disappear.
@@ -298,7 +302,7 @@ impl Component for App {
             AppMsg::Closing => {
                 self.commit_input();
                 self.save_last_document();
-                resume::save_size(root);
+                resume::save_layout(root, &self.window.flap);
                 root.set_visible(false);
                 if let Some(session) = self.session.take() {
                     session.close();
@@ -333,78 +337,21 @@ impl App {
         }
     }
 
-    fn open(&mut self, id: DocumentId, kind: DocumentKind, make: bool, sender: &ComponentSender<App>) {
-        if self.open.as_ref().is_some_and(|open| open.handle.document == id && open.handle.kind == kind) {
-            self.window.fold_sidebar();
-            if let Some(open) = &self.open {
-                open.page.emit(PageInput::Focus);
-            }
-            return;
-        }
-        // The old page may submit a final edit to the session. That must happen before its room is closed.
-        self.commit_input();
-        let Some(session) = &mut self.session else { return };
-        let handle = match session.open(id.clone(), kind, make) {
-            Ok(handle) => handle,
-            Err(error) => {
-                self.window.toast(&error.to_string());
-                return self.keep_page();
-            }
-        };
-        let Ok(page) = Page::launch(&handle, self.locale, sender) else {
-            self.window.show_closed(tr("Couldn’t open the document."));
-            return;
-        };
-        self.window.show_page(page.widget(), self.server.document_url(&id).is_some());
-        self.window.enable("save-file", true);
-        self.window.enable("print", true);
-        self.window.select(Some(&id));
-        self.mark_opened(&id);
-        self.open_comments(&handle, &page);
-        let status = DocumentStatus::default();
-        self.window.show_status(&status);
-        self.window.show_collaborators(&self.person, &[]);
-        if !std::mem::take(&mut self.is_creating) {
-            self.window.discard_type_ahead();
-        }
-        self.window.keys.start_buffering();
-        page.emit(PageInput::Focus);
-        page.emit(PageInput::Person(self.person.name.clone()));
-        self.open = Some(OpenDocument { handle, page, status, ready: false, editable: false, place: None });
-        self.save_last_document();
-        self.show_title();
-    }
-
-    /// Commits any open cell editor, because the page is about to close.
-    fn commit_input(&self) {
-        if let Some(open) = &self.open {
-            open.page.commit_input();
-        }
-    }
-
-    fn close_page(&mut self) {
-        self.open = None;
-        self.window.show_empty_state();
-        self.show_title();
-    }
-
-    fn close_page_with_message(&mut self, words: &str) {
-        self.open = None;
-        self.window.show_closed(words);
-        self.show_title();
-    }
-
     fn handle_session_events(&mut self, sender: &ComponentSender<App>) {
         let Some(session) = &self.session else { return };
         let EventBatch { document, directory, found, created, has_new_copy, notices } = session.take();
         let has_new_rows = directory.is_some() || found.is_some();
         if let Some(news) = document {
-            self.handle_document_events(news);
+            self.handle_document_events(news, sender);
+        }
+        if let Some(answer) = &directory {
+            self.update_welcome(answer.as_ref().err(), sender);
         }
         let is_answered = directory.is_some();
         match directory {
             Some(Ok(listing)) => {
                 self.reachable = true;
+                self.close_unlisted_pages(&listing.entries);
                 self.memory.save_list(&listing.entries);
                 let open = self.open.as_ref().map(|open| &open.handle.document);
                 self.window.show_documents(listing, open);
@@ -460,31 +407,28 @@ impl App {
         open.page.emit(PageInput::Updates(updates));
     }
 
-    fn handle_document_events(&mut self, news: DocumentEvents) {
+    fn handle_document_events(&mut self, news: DocumentEvents, sender: &ComponentSender<App>) {
         let Some(open) = self.open.as_mut().filter(|open| open.handle.opening_id == news.opening_id) else {
             return;
         };
         if !news.updates.is_empty() {
             open.page.emit(PageInput::Updates(news.updates));
         }
-        if let Some(list) = &news.other_roots {
-            self.window.other_roots.show(list);
+        if let Some(list) = news.other_roots {
+            self.window.other_roots.show(&list);
+            open.other_roots = list;
         }
+        let (id, mut is_denied, mut has_new_access) = (open.handle.document.clone(), false, false);
         if let Some(status) = news.status {
+            is_denied = status.trouble.is_some() && status.trouble != open.status.trouble;
+            has_new_access =
+                (&status.access, status.connection) != (&open.status.access, open.status.connection);
             open.page.emit(PageInput::Online(status.connection == ConnectionStatus::Online));
             if status.is_unavailable || open.status.is_unavailable {
                 self.window.show_availability(&status);
             }
             self.window.show_status(&status);
             open.status = status;
-        }
-        if let Some(mut peers) = news.peers {
-            let mut own = colors::assign_colors(open.handle.client, &self.person, &mut peers);
-            // Other users see the name from the token.
-            own.name = open.status.access.name.clone().unwrap_or(own.name);
-            self.window.show_collaborators(&own, &peers);
-            open.page.emit(PageInput::Person(own.name));
-            open.page.emit(PageInput::Peers(peers));
         }
         let is_first = news.ready && !open.ready;
         open.ready |= news.ready;
@@ -499,19 +443,30 @@ impl App {
             open.page.emit(PageInput::Focus);
         }
         open.page.emit(PageInput::Retry);
+        if let Some(peers) = news.peers {
+            open.peers = peers;
+            self.show_peers();
+        }
+        if has_new_access {
+            self.introduce_user();
+        }
+        if is_denied {
+            self.check_trash(id.clone(), sender);
+        }
         if let Some(closed) = news.closed {
             // No need to notify the user who deleted the document.
-            if self.deleting.take_if(|id| *id == open.handle.document).is_some() {
+            if self.deleting.take_if(|deleted| *deleted == id).is_some() {
                 self.close_page();
             } else {
                 self.close_page_with_message(&closed.words);
+                self.check_trash(id, sender);
             }
         }
     }
 
     fn handle_page_output(&mut self, opening_id: u64, output: PageOutput) {
         if self.open.as_ref().is_none_or(|open| open.handle.opening_id != opening_id) {
-            return;
+            return self.handle_hidden_output(opening_id, output);
         }
         match output {
             PageOutput::TakesKeys if self.is_creating => {}
@@ -547,52 +502,6 @@ impl App {
         self.window.show_title(open.as_deref());
         if let Some((open, title)) = self.open.as_ref().zip(open) {
             open.page.emit(PageInput::Title(title));
-        }
-    }
-}
-
-impl Page {
-    fn launch(
-        handle: &DocumentHandle,
-        locale: Locale,
-        sender: &ComponentSender<App>,
-    ) -> Result<Page, BrokenReplica> {
-        let (handle, opening_id) = (handle.clone(), handle.opening_id);
-        let (to, from) = (sender.input_sender(), move |output| AppMsg::FromPage(opening_id, output));
-        Ok(match handle.kind {
-            DocumentKind::Text => {
-                let replica = TextReplica::new(handle.client)?;
-                Page::Text(TextPage::builder().launch(TextInit { handle, replica }).forward(to, from))
-            }
-            DocumentKind::Sheet => {
-                let mut replica = SheetReplica::new(handle.client)?;
-                replica.set_input_context(InputContext { locale, year: None });
-                Page::Sheet(SheetPage::builder().launch(SheetInit { handle, replica }).forward(to, from))
-            }
-        })
-    }
-
-    fn widget(&self) -> &gtk::Widget {
-        match self {
-            Page::Text(page) => page.widget().upcast_ref(),
-            Page::Sheet(page) => page.widget().upcast_ref(),
-        }
-    }
-
-    /// Commits text that is still being typed. This is a direct call, because a message would go unread once
-    /// the page is gone.
-    fn commit_input(&self) {
-        match self {
-            // In a text document, every keystroke is committed immediately.
-            Page::Text(_) => {}
-            Page::Sheet(page) => page.model().commit_input(),
-        }
-    }
-
-    fn emit(&self, input: PageInput) {
-        match self {
-            Page::Text(page) => page.emit(input),
-            Page::Sheet(page) => page.emit(input),
         }
     }
 }

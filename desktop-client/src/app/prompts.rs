@@ -3,6 +3,7 @@
 use hyper::Method;
 use relm4::adw;
 use relm4::prelude::*;
+use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::Meta;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
@@ -25,6 +26,7 @@ pub enum ServiceDialog {
     Audit,
     Cluster,
     Account,
+    Name,
 }
 
 /// An action on a single document.
@@ -49,6 +51,7 @@ impl App {
     ) {
         let Some(around) = self.session.as_ref().map(|session| (root, session.api())) else { return };
         match ask {
+            ServiceDialog::Name => self.prompt_for_name(around, sender),
             ServiceDialog::Trash => trash::open(around),
             ServiceDialog::Members => members::open(around, self.server.base_url().unwrap_or_default()),
             ServiceDialog::Audit => members::open_audit(around),
@@ -78,7 +81,10 @@ impl App {
             }
             (DocumentAction::Share, None) => {}
             _ if !self.is_online() => self.window.toast(tr(NEEDS_CONNECTION)),
-            (DocumentAction::History, _) => history::open((root, api), &id, &title),
+            (DocumentAction::History, open) => {
+                let is_text = open.as_ref().is_some_and(|open| open.handle.kind == DocumentKind::Text);
+                history::open((root, api), &id, &title, is_text && rustidocs_markdown::is_markdown(&title));
+            }
             (DocumentAction::Rename, _) => {
                 let answer =
                     dialogs::prompt(root, [tr("Rename document"), "", tr("Title"), tr("_Rename")], &title);

@@ -1,4 +1,4 @@
-//! Restores the app to where the user left off: window size, document list, last document and caret.
+//! Restores the app to where the user left off: window layout, document list, last document and caret.
 
 use adw::prelude::*;
 use relm4::adw;
@@ -8,18 +8,20 @@ use super::{App, Page};
 use crate::session::startup_cache::LastDocument;
 use crate::text::preferences::{load, store};
 
-/// Keys under which the window size is stored.
+/// Keys under which the window layout is stored.
 const WIDTH: &str = "window-width";
 const HEIGHT: &str = "window-height";
 const MAXIMIZED: &str = "window-maximized";
+const SIDEBAR: &str = "show-sidebar";
 
 /// Window dimensions in pixels. The minimum width follows the GNOME guidelines.
 const WIDTH_MIN: i32 = 360;
 const HEIGHT_MIN: i32 = 294;
 const SIDE_MAX: i32 = 8_000;
 
-/// Restores the previous window size.
-pub(super) fn restore_size(root: &adw::ApplicationWindow) {
+/// Restores the previous window size and sidebar.
+pub(super) fn restore_layout(root: &adw::ApplicationWindow, sidebar: &adw::Flap) {
+    sidebar.set_reveal_flap(load(SIDEBAR).unwrap_or(true));
     root.set_height_request(HEIGHT_MIN);
     if let (Some::<i32>(width), Some::<i32>(height)) = (load(WIDTH), load(HEIGHT)) {
         root.set_default_size(width.clamp(WIDTH_MIN, SIDE_MAX), height.clamp(HEIGHT_MIN, SIDE_MAX));
@@ -27,8 +29,12 @@ pub(super) fn restore_size(root: &adw::ApplicationWindow) {
     root.set_maximized(load(MAXIMIZED).unwrap_or(false));
 }
 
-/// Saves the window size for the next launch.
-pub(super) fn save_size(root: &adw::ApplicationWindow) {
+/// Saves the window size and sidebar for the next launch.
+pub(super) fn save_layout(root: &adw::ApplicationWindow, sidebar: &adw::Flap) {
+    // A narrow window hides its sidebar automatically.
+    if !sidebar.is_folded() {
+        store(SIDEBAR, sidebar.reveals_flap());
+    }
     store(WIDTH, root.default_width());
     store(HEIGHT, root.default_height());
     store(MAXIMIZED, root.is_maximized());
@@ -51,6 +57,7 @@ impl App {
     /// Clears the list from the screen and from the local cache.
     pub(super) fn clear_list(&mut self) {
         if !self.memory.list().is_empty() {
+            self.close_unlisted_pages(&[]);
             self.memory.clear_list();
             self.window.sidebar.show(Vec::new(), None);
         }

@@ -27,6 +27,7 @@ use crate::ui::status_bar::StatusBar;
 use crate::ui::{empty, style};
 
 const EMPTY: &str = "empty";
+const TRASHED: &str = "trashed";
 const CLOSED: &str = "closed";
 const UNAVAILABLE: &str = "unavailable";
 const PAGE: &str = "page";
@@ -47,17 +48,17 @@ const TOAST_S: u32 = 15;
 /// The window's widgets.
 pub(super) struct MainWindow {
     root: adw::ApplicationWindow,
-    flap: adw::Flap,
+    pub(super) flap: adw::Flap,
     pub(super) sidebar: Sidebar,
     title: adw::WindowTitle,
     people: Collaborators,
+    pub(super) name_prompt: gtk::Box,
     banner: Banner,
     pub(super) other_roots: OtherRootsBanner,
     pub(super) comments: Rc<Comments>,
     stack: gtk::Stack,
     closed: adw::StatusPage,
     status: StatusBar,
-    undo: gtk::Box,
     share: gtk::Button,
     toasts: adw::ToastOverlay,
     pub(super) keys: Rc<TypeAhead>,
@@ -75,7 +76,7 @@ impl MainWindow {
         let title = adw::WindowTitle::new("RustiDocs", "");
         let (people, banner, status) =
             (Collaborators::new(), Banner::new("network-offline-symbolic"), StatusBar::new());
-        let (stack, closed, undo) = (gtk::Stack::new(), empty::closed(), undo_buttons());
+        let (stack, closed) = (gtk::Stack::new(), empty::closed());
         stack.set_vexpand(true);
         stack.set_transition_type(gtk::StackTransitionType::Crossfade);
         stack.add_named(&empty::no_document(), Some(EMPTY));
@@ -88,22 +89,24 @@ impl MainWindow {
             .build();
         let share = icon_button("emblem-shared-symbolic", tr("Share"));
         share.set_action_name(Some("win.share"));
-        let header = page_header(&flap, &undo, &title, &people, &share);
+        let header = page_header(&flap, &title, &people, &share);
         let content = gtk::Box::builder()
             .orientation(gtk::Orientation::Vertical)
             .hexpand(true)
             .width_request(PAGE_WIDTH_MIN)
             .build();
         content.append(&header);
-        content.append(banner.widget());
         let remove = sender.input_sender().clone();
         let other_roots = OtherRootsBanner::new(root, move || remove.emit(AppMsg::RemoveOtherRoots));
-        content.append(other_roots.widget());
         let notices = sender.input_sender().clone();
         let comments =
             Comments::new(&stack, status.clone(), move |words| notices.emit(AppMsg::Notice(words)));
         header.pack_end(&show_if_fits(comments.button()));
         content.append(comments.widget());
+        content.append(other_roots.widget());
+        content.append(banner.widget());
+        let name_prompt = super::user::name_prompt();
+        content.append(&name_prompt);
         content.append(status.widget());
         flap.set_content(Some(&content));
         flap.set_flap(Some(&sidebar_pane(&sidebar)));
@@ -130,13 +133,13 @@ impl MainWindow {
             sidebar,
             title,
             people,
+            name_prompt,
             banner,
             other_roots,
             comments,
             stack,
             closed,
             status,
-            undo,
             share,
             toasts,
             keys,
@@ -152,10 +155,8 @@ impl MainWindow {
         }
         self.stack.add_named(page, Some(PAGE));
         self.stack.set_visible_child_name(PAGE);
-        self.other_roots.show(&OtherRoots::default());
         self.status.widget().set_visible(true);
         self.status.set_summary("");
-        self.undo.set_visible(true);
         self.share.set_visible(can_share);
         self.enable("share", can_share);
         self.enable("comments", can_share);
@@ -172,6 +173,11 @@ impl MainWindow {
         self.enable("print", !status.is_unavailable);
     }
 
+    /// Fills the window with the welcome screen, or restores its usual content.
+    pub(super) fn show_welcome(&self, welcome: Option<&gtk::Widget>) {
+        self.toasts.set_child(welcome.or(Some(self.flap.upcast_ref())));
+    }
+
     pub(super) fn show_empty_state(&self) {
         self.leave_page(EMPTY);
     }
@@ -179,6 +185,12 @@ impl MainWindow {
     pub(super) fn show_closed(&self, words: &str) {
         self.closed.set_description(Some(&glib::markup_escape_text(words)));
         self.leave_page(CLOSED);
+    }
+
+    pub(super) fn show_trashed(&self, page: &adw::StatusPage) {
+        self.stack.child_by_name(TRASHED).inspect(|earlier| self.stack.remove(earlier));
+        self.stack.add_named(page, Some(TRASHED));
+        self.leave_page(TRASHED);
     }
 
     /// Discards keystrokes typed for a document that will not load, and notifies the user.
@@ -196,7 +208,6 @@ impl MainWindow {
         }
         self.stack.set_visible_child_name(instead);
         self.status.widget().set_visible(false);
-        self.undo.set_visible(false);
         self.share.set_visible(false);
         self.enable("share", false);
         self.enable("comments", false);
@@ -204,6 +215,7 @@ impl MainWindow {
         self.enable("print", false);
         self.enable("history", false);
         self.people.hide();
+        self.name_prompt.set_visible(false);
         self.comments.close();
         self.banner.set_message(None);
         self.other_roots.show(&OtherRoots::default());
@@ -296,20 +308,8 @@ impl MainWindow {
     }
 }
 
-fn undo_buttons() -> gtk::Box {
-    let undo = icon_button("edit-undo-symbolic", tr("Undo"));
-    undo.set_action_name(Some("win.undo"));
-    let redo = icon_button("edit-redo-symbolic", tr("Redo"));
-    redo.set_action_name(Some("win.redo"));
-    let buttons = gtk::Box::builder().css_classes(["linked"]).build();
-    buttons.append(&undo);
-    buttons.append(&redo);
-    buttons
-}
-
 fn page_header(
     flap: &adw::Flap,
-    undo: &gtk::Box,
     title: &adw::WindowTitle,
     people: &Collaborators,
     share: &gtk::Button,
@@ -328,7 +328,6 @@ fn page_header(
     // The page header has no window controls on the side next to an open sidebar.
     flap.bind_property("folded", &header, "show-start-title-buttons").sync_create().build();
     header.pack_start(&toggle);
-    header.pack_start(&show_if_fits(undo));
     header.pack_end(&main_menu());
     header.pack_end(&show_if_fits(share));
     header.pack_end(&show_if_fits(people.widget()));
@@ -385,12 +384,7 @@ fn main_menu() -> gtk::MenuButton {
     let about = gio::Menu::new();
     about.append(Some(tr("_Keyboard shortcuts")), Some("win.shortcuts"));
     about.append(Some(tr("_About RustiDocs")), Some("win.about"));
-    // A narrow header has no room for their buttons.
-    let undo = gio::Menu::new();
-    undo.append(Some(tr("Undo")), Some("win.undo"));
-    undo.append(Some(tr("Redo")), Some("win.redo"));
     let menu = gio::Menu::new();
-    menu.append_section(None, &undo);
     menu.append_section(None, &document);
     menu.append_section(None, &team);
     menu.append_submenu(Some(tr("_Appearance")), &look);

@@ -32,9 +32,11 @@ mod tests {
         let cases = include_str!("../../../shared/document/src/users/avatars.tsv");
         for line in cases.lines().filter(|line| !line.starts_with('#')) {
             let (users, expected) = line.split_once('\t').unwrap();
-            let user = |(client, user): (ClientId, &str)| match user.split_once('=') {
-                Some((name, color)) => peer(client, name, PALETTE[color.parse::<usize>().unwrap()]),
-                None => peer(client, user, ""),
+            let user = |(client, user): (ClientId, &str)| {
+                let field = |index| user.split('=').nth(index).filter(|field| !field.is_empty());
+                let color = field(1).map_or("", |color| PALETTE[color.parse::<usize>().unwrap()]);
+                let peer = peer(client, field(0).unwrap(), color);
+                Peer { person: peer.person.identified_by(field(2), field(3)), ..peer }
             };
             let mut peers: Vec<Peer> = (0..).zip(users.split(", ")).map(user).collect();
             let (own, others) = peers.split_first_mut().unwrap();

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use hyper::Method;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{
-    ChangedThread, Comment, CommentAction, CommentCommand, Thread, ThreadList, ThreadState,
+    ChangedThread, Comment, CommentAction, CommentAnchor, CommentCommand, Thread, ThreadList, ThreadState,
 };
 use rustidocs_runtime::time::now_ms;
 use rustidocs_runtime::{fs, rng};
@@ -58,24 +58,23 @@ impl PendingCommand {
         self.command.action.thread().unwrap_or(self.id())
     }
 
-    /// Adds its new comment to these threads with a timestamp of 0, unless it is already there.
+    /// Applies its edit to these threads, or adds its comment with a timestamp of 0 if that is missing.
     pub fn merge_into(&self, threads: &mut Vec<Thread>) {
         let (id, Some(text)) = (self.id().to_owned(), self.command.action.text()) else { return };
         let author = Author { name: self.command.name.clone(), ..Author::default() };
         let comment = Comment { id: id.clone(), author, text: text.to_owned(), ..Comment::default() };
         match (threads.iter_mut().find(|thread| thread.id == self.thread()), &self.command.action) {
+            (Some(thread), CommentAction::Edit { comment: edited, .. }) => {
+                if let Some(old) = thread.comments.iter_mut().find(|it| it.id == *edited) {
+                    (old.text, old.edited) = (comment.text, true);
+                }
+            }
             (Some(thread), _) if thread.comments.iter().all(|it| it.id != id) => {
                 thread.comments.push(comment)
             }
             (None, CommentAction::Add { anchor: Some(anchor), suggestion, .. }) => threads.push(Thread {
-                id,
-                anchor: anchor.clone(),
-                suggestion: suggestion.clone(),
-                state: ThreadState::Open,
-                closed_by: None,
                 comments: vec![comment],
-                place: None,
-                for_me: false,
+                ..new_thread(id, anchor.clone(), suggestion.clone())
             }),
             _ => {}
         }
@@ -188,6 +187,12 @@ impl CommentStore {
     fn path(&self, id: &str) -> PathBuf {
         self.folder.root().join(UNSENT).join(format!("{id}.json"))
     }
+}
+
+/// Creates an open thread with no comments yet.
+pub fn new_thread(id: String, anchor: CommentAnchor, suggestion: Option<String>) -> Thread {
+    let (state, comments) = (ThreadState::Open, Vec::new());
+    Thread { id, anchor, suggestion, state, closed_by: None, comments, place: None, for_me: false }
 }
 
 fn address(document: &str) -> String {

@@ -26,6 +26,10 @@ pub const EDIT_QUEUE_MAX: usize = 4_096;
 /// Maximum number of keystrokes buffered while a document loads: ten minutes of fast typing.
 pub const TYPE_AHEAD_KEYS_MAX: usize = 4_096;
 
+/// Maximum number of recently viewed documents that keep their undo history, selection and scroll position.
+/// Each stays in memory.
+pub const HIDDEN_PAGES_MAX: usize = 5;
+
 /// Maximum number of outstanding UI requests.
 pub const REQUEST_QUEUE_MAX: usize = 256;
 

@@ -4,6 +4,7 @@
 //! a busy document costs one wakeup per frame. A stuck UI costs the session nothing: updates are merged, and
 //! everything else keeps only its latest state.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -73,6 +74,8 @@ pub struct Mailbox {
 #[derive(Debug, Default)]
 struct Shared {
     batch: Mutex<Option<EventBatch>>,
+    /// Each page's events. Those of a hidden page wait here until it is shown again.
+    documents: Mutex<BTreeMap<OpeningId, DocumentEvents>>,
     news: Notify,
 }
 
@@ -97,16 +100,12 @@ impl Mailbox {
         }
     }
 
-    /// Adds to a document's events. Events from an earlier opening are dropped.
+    /// Adds to a document's events.
     pub fn post_document(&self, opening_id: OpeningId, add: impl FnOnce(&mut DocumentEvents)) {
-        self.post(|batch| {
-            let news = batch.document.get_or_insert_default();
-            if news.opening_id > opening_id {
-                return;
-            }
-            if news.opening_id < opening_id {
-                *news = DocumentEvents { opening_id, ..DocumentEvents::default() };
-            }
+        self.post(|_| {
+            let mut documents = self.shared.documents.lock();
+            let news = documents.entry(opening_id).or_default();
+            news.opening_id = opening_id;
             add(news);
             merge(&mut news.updates);
         });
@@ -121,9 +120,15 @@ impl Mailbox {
         });
     }
 
-    /// Takes everything posted since the last call. Called by the UI.
-    pub fn take(&self) -> EventBatch {
-        self.shared.batch.lock().take().unwrap_or_default()
+    /// Takes everything posted for the window and the page it shows. Called by the UI.
+    pub fn take(&self, shown: OpeningId) -> EventBatch {
+        let batch = self.shared.batch.lock().take().unwrap_or_default();
+        EventBatch { document: self.shared.documents.lock().remove(&shown), ..batch }
+    }
+
+    /// Discards the events of all other pages.
+    pub fn retain(&self, pages: &[OpeningId]) {
+        self.shared.documents.lock().retain(|id, _| pages.contains(id));
     }
 
     /// Calls `window` whenever there are new events. Never returns.
@@ -181,11 +186,11 @@ mod tests {
                 sleep(Duration::from_millis(1)).await;
             }
             assert_eq!(woken.load(Ordering::Relaxed), 1);
-            assert_eq!(mailbox.take().notices.len(), 1);
+            assert_eq!(mailbox.take(1).notices.len(), 1);
             for _ in 0..160 {
                 mailbox.notify(UserNotice::new("something"));
                 sleep(Duration::from_millis(1)).await;
-                mailbox.take();
+                mailbox.take(1);
             }
             assert!((8..=12).contains(&woken.load(Ordering::Relaxed)), "{woken:?}");
             task.abort();
@@ -203,7 +208,7 @@ mod tests {
             let update = txn.encode_update_v1().into();
             mailbox.post_document(1, |news| news.updates.push(update));
         }
-        let news = mailbox.take().document.unwrap();
+        let news = mailbox.take(1).document.unwrap();
         assert!(news.updates.len() <= BATCH_UPDATES_MAX + 1);
         let copy = Doc::new();
         let shown = copy.get_or_insert_text("content");
@@ -215,12 +220,13 @@ mod tests {
     }
 
     #[test]
-    fn stale_events_never_reach_reopened_page() {
+    fn events_wait_for_their_own_page() {
         let mailbox = Mailbox::new();
         mailbox.post_document(1, |news| news.ready = true);
         mailbox.post_document(2, |news| news.updates.push(Bytes::from_static(b"b")));
         mailbox.post_document(1, |news| news.updates.push(Bytes::from_static(b"a")));
-        let news = mailbox.take().document.unwrap();
+        let news = mailbox.take(2).document.unwrap();
         assert_eq!((news.opening_id, news.ready, news.updates.len()), (2, false, 1));
+        assert_eq!(mailbox.take(1).document.unwrap().updates, ["a"]);
     }
 }

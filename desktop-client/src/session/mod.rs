@@ -92,6 +92,8 @@ pub struct SessionHandle {
     mailbox: Mailbox,
     thread: Option<Thread>,
     last_opening_id: OpeningId,
+    /// The page whose events the window takes.
+    shown: OpeningId,
 }
 
 /// An error sending a command to the session, with a user-facing message.
@@ -140,10 +142,10 @@ impl SessionHandle {
             started: Instant::now(),
         };
         let (_, thread) = Thread::start("session", Worker::new(context).run(receiver, window))?;
-        Ok(SessionHandle { commands, mailbox, thread: Some(thread), last_opening_id: 0 })
+        Ok(SessionHandle { commands, mailbox, thread: Some(thread), last_opening_id: 0, shown: 0 })
     }
 
-    /// Opens a document. The previous one stays open in the background until its edits are saved. With
+    /// Opens a document. The previous one is hidden: it disconnects once its edits are saved. With
     /// `make`, a missing document is created once connected.
     ///
     /// # Errors
@@ -159,7 +161,28 @@ impl SessionHandle {
         let (opening_id, client) = (self.last_opening_id, random_client());
         let opening = RoomOptions { document: document.clone(), kind, client, id: opening_id, make };
         self.send(SessionCommand::Open(opening))?;
+        self.shown = opening_id;
         Ok(DocumentHandle { document, kind, opening_id, client, commands: self.commands.clone() })
+    }
+
+    /// Returns to a hidden document, and hides the current one.
+    ///
+    /// # Errors
+    ///
+    /// The session is busy or has exited.
+    pub fn show(&mut self, handle: &DocumentHandle) -> Result<(), SendError> {
+        self.send(SessionCommand::Show(handle.opening_id))?;
+        self.shown = handle.opening_id;
+        // Events may be waiting for this page.
+        self.mailbox.post(|_| {});
+        Ok(())
+    }
+
+    /// Closes the documents of all other pages, once their edits are saved.
+    pub fn retain(&self, pages: Vec<OpeningId>) {
+        self.mailbox.retain(&pages);
+        // A busy session closes them on the next call.
+        let _ = self.send(SessionCommand::Retain(pages));
     }
 
     /// Sends a document list request. The response arrives in a batch.
@@ -187,7 +210,7 @@ impl SessionHandle {
 
     /// Takes all events since the last call.
     pub fn take(&self) -> EventBatch {
-        self.mailbox.take()
+        self.mailbox.take(self.shown)
     }
 
     /// Shuts down the session and joins its thread, which briefly tries to save the last edits. The rest stay
@@ -206,6 +229,17 @@ impl SessionHandle {
 }
 
 impl DocumentHandle {
+    /// Creates a handle for a text document that is not open. It can send requests, but edits are ignored.
+    pub fn detached(document: DocumentId, Api(commands): Api) -> DocumentHandle {
+        DocumentHandle {
+            document,
+            kind: DocumentKind::Text,
+            opening_id: OpeningId::MAX,
+            client: random_client(),
+            commands,
+        }
+    }
+
     /// Returns a handle for sending requests to the document service.
     pub fn api(&self) -> Api {
         Api(self.commands.clone())

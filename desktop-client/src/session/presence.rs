@@ -8,7 +8,7 @@ use super::collaborator::{Caret, Collaborator, Peer};
 use super::limits::{CARET_WAIT, PEERS_MAX};
 
 /// The awareness field for name and color, also used by other Yjs editors such as y-codemirror.
-const USER: &str = "user";
+pub const USER: &str = "user";
 
 /// The field for the caret in a text document.
 pub const CURSOR: &str = "cursor";
@@ -25,14 +25,24 @@ pub struct RoomPresence {
     unsaid: bool,
     said_ms: Option<u64>,
     changed: bool,
+    /// True while the user is in another document.
+    is_away: bool,
 }
 
 impl RoomPresence {
     /// Creates the presence state for this Yjs client id.
     pub fn new(own: ClientId, person: &Collaborator) -> RoomPresence {
         let mut state = Map::new();
-        state.insert(USER.into(), json!({ "name": person.name, "color": person.color }));
-        RoomPresence { awareness: Awareness::new(), own, state, unsaid: true, said_ms: None, changed: false }
+        state.insert(USER.into(), json!(person));
+        RoomPresence {
+            awareness: Awareness::new(),
+            own,
+            state,
+            unsaid: true,
+            said_ms: None,
+            changed: false,
+            is_away: false,
+        }
     }
 
     /// Sets a field of the local state, such as [`CURSOR`].
@@ -41,6 +51,11 @@ impl RoomPresence {
             self.state.insert(field.to_owned(), value);
             self.unsaid = true;
         }
+    }
+
+    /// Hides the user from peers, or shows them again.
+    pub fn set_away(&mut self, is_away: bool) {
+        self.unsaid |= std::mem::replace(&mut self.is_away, is_away) != is_away;
     }
 
     /// Applies a remote awareness update. Malformed updates are ignored.
@@ -83,6 +98,9 @@ impl RoomPresence {
         self.due_ms().filter(|due| *due <= now_ms)?;
         self.unsaid = false;
         self.said_ms = Some(now_ms);
+        if self.is_away {
+            return Some(self.leave_message(now_ms));
+        }
         let state = Value::Object(self.state.clone()).to_string();
         Some(self.awareness.set(self.own, Some(state), now_ms))
     }
@@ -90,7 +108,10 @@ impl RoomPresence {
     /// The message that tells peers to remove the local state.
     pub fn leave_message(&mut self, now_ms: u64) -> Vec<u8> {
         self.unsaid = false;
-        self.awareness.set(self.own, None, now_ms)
+        let message = self.awareness.set(self.own, None, now_ms);
+        // An entry without a state expires, but the user needs its clock to return.
+        self.awareness.set(self.own, Some("{}".to_owned()), now_ms);
+        message
     }
 
     /// The peers, if anything about them changed since the last call.
@@ -112,7 +133,8 @@ fn peer(client: ClientId, state: &str) -> Option<Peer> {
     let state: Value = serde_json::from_str(state).ok()?;
     let user = state.get(USER)?;
     let word = |name: &str| user.get(name).and_then(Value::as_str);
-    let person = Collaborator::new(word("name").unwrap_or_default(), word("color"));
+    let person = Collaborator::new(word("name").unwrap_or_default(), word("color"))
+        .identified_by(word("id"), word("device"));
     let caret = state.get(CURSOR).and_then(|cursor| serde_json::from_value::<Caret>(cursor.clone()).ok());
     Some(Peer { client, person, caret, state })
 }
@@ -157,6 +179,17 @@ mod tests {
         assert_eq!(other.peers()[0].state[CURSOR], json!(1), "one's own clock goes on");
         ana.tick(31_000);
         assert_eq!(ana.peers(), []);
+    }
+
+    #[test]
+    fn user_in_another_document_is_hidden_until_they_return() {
+        let (mut ana, mut ben) = (ana(), RoomPresence::new(2, &Collaborator::new("Ben", None)));
+        for (is_away, now_ms) in [(false, 0), (true, 100), (false, 60_000)] {
+            ana.tick(now_ms);
+            ana.set_away(is_away);
+            ben.receive(&ana.message(now_ms).unwrap(), now_ms);
+            assert_eq!(ben.peers().is_empty(), is_away);
+        }
     }
 
     #[test]

@@ -33,6 +33,17 @@ impl PageAddress {
         Some(PageAddress { server: format!("{origin}{prefix}{query}"), document, token })
     }
 
+    /// Parses what a user typed, which may lack a scheme. Only this computer defaults to plain HTTP.
+    pub fn from_input(text: &str) -> Option<PageAddress> {
+        let text = text.trim();
+        if text.contains("://") {
+            return PageAddress::read(text);
+        }
+        let secure = Url::parse(&format!("https://{text}")).ok()?;
+        let is_local = matches!(secure.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
+        PageAddress::read(&if is_local { format!("http://{text}") } else { secure.into() })
+    }
+
     /// Formats the address, including its token.
     pub fn link(&self) -> String {
         let (root, query) = self.server.split_at(self.server.find('?').unwrap_or(self.server.len()));
@@ -95,6 +106,15 @@ mod tests {
         for other in ["notes", "redis://a:1", "http://a:x/d/b", "http://a/d/%C3"] {
             assert_eq!(read(other), None, "{other}");
         }
+    }
+
+    #[test]
+    fn typed_address_defaults_to_https_unless_local() {
+        let server = |text| PageAddress::from_input(text).map(|page| page.server).unwrap_or_default();
+        assert_eq!(
+            [" docs.example ", "localhost:8080", "http://a", "two words", ""].map(server),
+            ["https://docs.example", "http://localhost:8080", "http://a", "", ""]
+        );
     }
 
     #[test]

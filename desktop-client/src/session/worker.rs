@@ -25,8 +25,12 @@ const LEAVE_DEADLINE: Duration = Duration::from_secs(2);
 /// Commands from the UI to its session.
 #[derive(Debug)]
 pub(super) enum SessionCommand {
-    /// Opens a document on a page. The previous one stays open in the background until its edits are saved.
+    /// Opens a document on a page, and hides the previous one.
     Open(RoomOptions),
+    /// Returns to a hidden page.
+    Show(OpeningId),
+    /// Closes the rooms of all other pages.
+    Retain(Vec<OpeningId>),
     /// A command from the page with this opening id.
     Room(OpeningId, RoomCommand),
     /// A document list request.
@@ -95,6 +99,8 @@ impl Worker {
                 biased;
                 command = commands.recv() => match command {
                     Some(SessionCommand::Open(opening)) => self.open(opening).await,
+                    Some(SessionCommand::Show(page)) => self.show(page).await,
+                    Some(SessionCommand::Retain(pages)) => self.retain(&pages).await,
                     Some(SessionCommand::Room(opening_id, command)) => self.forward(opening_id, command).await,
                     Some(SessionCommand::Directory(request)) => self.request(request),
                     Some(SessionCommand::Search(wanted)) => self.search(wanted),
@@ -123,9 +129,7 @@ impl Worker {
     }
 
     async fn open(&mut self, opening: RoomOptions) {
-        for room in self.rooms.values() {
-            let _ = room.commands.send(RoomCommand::Drain).await;
-        }
+        self.show(opening.id).await;
         if let Some(room) = self.rooms.remove(&opening.document) {
             // The old room must release its journal before the new room takes over the edits.
             let _ = room.commands.send(RoomCommand::Stop).await;
@@ -133,6 +137,19 @@ impl Worker {
         }
         self.rooms.retain(|_, room| !room.task.is_finished());
         self.start(opening);
+    }
+
+    async fn show(&self, page: OpeningId) {
+        for room in self.rooms.values() {
+            let command = if room.opening_id == page { RoomCommand::Show } else { RoomCommand::Hide };
+            let _ = room.commands.send(command).await;
+        }
+    }
+
+    async fn retain(&self, pages: &[OpeningId]) {
+        for room in self.rooms.values().filter(|room| !pages.contains(&room.opening_id)) {
+            let _ = room.commands.send(RoomCommand::Drain).await;
+        }
     }
 
     fn start(&mut self, opening: RoomOptions) {
@@ -219,9 +236,7 @@ impl Worker {
     }
 
     async fn shut_down(self) {
-        for room in self.rooms.values() {
-            let _ = room.commands.send(RoomCommand::Drain).await;
-        }
+        self.retain(&[]).await;
         let deadline = Instant::now() + CLOSE_DEADLINE;
         for (_, room) in self.rooms {
             let OpenRoom { commands, mut task, .. } = room;

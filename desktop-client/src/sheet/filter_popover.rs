@@ -12,6 +12,7 @@ use rustidocs_sheet::Condition;
 use super::grid::Grid;
 use crate::i18n::{msgid, tr};
 use crate::ui::accessible::named;
+use crate::ui::controls;
 use crate::ui::dialogs::confirm_on_return;
 
 /// The condition types, in display order.
@@ -150,7 +151,7 @@ pub(super) fn open(
         grid,
         move |popover| {
             let popover = popover.clone();
-            glib::idle_add_local_once(move || popover.unparent());
+            glib::idle_add_local_once(move || controls::remove_popover(&popover));
             grid.grab_focus();
         }
     ));

@@ -83,15 +83,15 @@ impl Component for SheetPage {
         let parts = SheetWidgets::new();
         let find = FindBar::new(tr("Find in sheet"));
         let replace = ReplaceBar::new(find.widget());
-        root.append(find.widget());
-        root.append(replace.widget());
         root.append(parts.tools.widget());
         let row = gtk::Box::default();
         parts.bar.widget().set_hexpand(true);
         row.append(parts.bar.widget());
-        row.append(parts.tools.data_row());
+        row.append(parts.tools.formula_buttons());
         root.append(&row);
         root.append(&gtk::Separator::new(gtk::Orientation::Horizontal));
+        root.append(find.widget());
+        root.append(replace.widget());
         let cells = overlay(&parts.grid, &parts.editor, &parts.help);
         let notice = BusyIndicator::opening();
         root.append(&notice.overlay_on(&cells));
@@ -151,6 +151,10 @@ impl Component for SheetPage {
             PageInput::Find => self.find.open(None),
             PageInput::Place(place) => self.place.set(Some(place)),
             PageInput::Online(_) => {}
+            PageInput::Returned => {
+                self.told_undo.take();
+                self.schedule_summary(&sender);
+            }
             PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
                 self.binding.focus_typing();

@@ -9,6 +9,7 @@ use relm4::gtk::prelude::*;
 
 use crate::i18n::tr;
 use crate::ui::accessible::icon_button;
+use crate::ui::controls;
 
 /// User actions on the tabs. The number is the sheet's tab index.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -184,7 +185,7 @@ fn menu(tab: &gtk::Widget, place: usize, on_event: &OnEvent) {
     popover.connect_closed(|popover| {
         let popover = popover.clone();
         // The popover needs its parent until the signal handler returns.
-        glib::idle_add_local_once(move || popover.unparent());
+        glib::idle_add_local_once(move || controls::remove_popover(&popover));
     });
     popover.popup();
 }

@@ -18,6 +18,12 @@ use crate::ui::comments::CommentTarget;
 const COLORS: [gdk::RGBA; 2] =
     [gdk::RGBA::new(0.96, 0.76, 0.07, 0.3), gdk::RGBA::new(0.18, 0.76, 0.49, 0.28)];
 
+/// Width of the Comment button and a scrollbar, in pixels.
+const BUTTON_ROOM: i32 = 48;
+
+/// Space between the text column and that button.
+const BUTTON_GAP: i32 = 8;
+
 struct CommentHighlights {
     view: gtk::TextView,
     input: Rc<BufferBinding>,
@@ -41,6 +47,11 @@ impl CommentHighlights {
         let (buffer, marks) = (self.view.buffer(), self.marks.borrow());
         let [start, end] = marks.get(id)?.each_ref().map(|mark| buffer.iter_at_mark(mark).offset() as usize);
         Some(start..end)
+    }
+
+    /// Returns the top of the character at a mark, in the view's coordinates.
+    fn top_of(&self, mark: &gtk::TextMark) -> i32 {
+        self.view.iter_location(&self.view.buffer().iter_at_mark(mark)).y() - self.view.visible_rect().y()
     }
 
     /// Returns each thread's character range and location.
@@ -98,6 +109,19 @@ impl CommentTarget for CommentHighlights {
         let [start, end] = [range.start, range.end].map(|at| buffer.iter_at_offset(at as i32));
         buffer.select_range(&start, &end);
         self.view.scroll_to_mark(&buffer.get_insert(), 0.2, false, 0.0, 0.0);
+    }
+
+    fn line_top(&self, thread: &str, within: &gtk::Widget) -> Option<i32> {
+        let top = self.top_of(&self.marks.borrow().get(thread)?[0]);
+        Some(self.view.translate_coordinates(within, 0.0, top.into())?.1 as i32)
+    }
+
+    fn beside_selection(&self, within: &gtk::Widget) -> Option<(f64, f64)> {
+        let (view, buffer) = (&self.view, self.view.buffer());
+        let top = (buffer.has_selection() && view.is_focus()).then(|| self.top_of(&buffer.get_insert()));
+        let top = top.filter(|top| (0..view.height()).contains(top))?;
+        let left = view.width() - (view.right_margin() - BUTTON_GAP).max(BUTTON_ROOM);
+        view.translate_coordinates(within, left.into(), top.into())
     }
 
     fn focus(&self) {

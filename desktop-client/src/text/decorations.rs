@@ -197,7 +197,7 @@ fn draw_checkbox(view: &gtk::TextView, snapshot: &gtk::Snapshot, area: &Rect, is
     for (x, y) in [(0.24, 0.52), (0.43, 0.71), (0.77, 0.31)] {
         context.line_to((area.x() + x * area.width()).into(), (area.y() + y * area.height()).into());
     }
-    context.set_source_rgb(1.0, 1.0, 1.0);
+    context.set_source_color(&style.lookup_color("accent_fg_color").unwrap_or(gdk::RGBA::WHITE));
     // If drawing fails, the check mark is simply missing.
     let _ = context.stroke();
 }

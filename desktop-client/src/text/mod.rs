@@ -14,6 +14,7 @@
 //! - [`comments`]: highlights commented text.
 //! - [`clipboard`]: pastes and copies HTML. [`print`]: prints.
 //! - [`statistics`]: counts for the status bar.
+//! - [`viewer`]: a read-only view for version history.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -56,6 +57,7 @@ mod tables;
 mod tags;
 mod tools;
 mod view;
+pub(crate) mod viewer;
 
 use input::BufferBinding;
 use spelling::SpellChecker;
@@ -189,11 +191,11 @@ impl Component for TextPage {
         };
         clipboard::bind(&model.view, &model.input, &model.tools, &model.handle, sender.output_sender());
         model.schedule_count(&sender);
-        root.append(model.banner.widget());
         root.append(model.tools.widget());
         root.append(find.widget());
         root.append(replace.widget());
         root.append(&scroller);
+        root.append(model.banner.widget());
         ComponentParts { model, widgets: () }
     }
 
@@ -221,14 +223,19 @@ impl Component for TextPage {
             PageInput::Title(title) => {
                 self.tools.set_title(&title);
                 self.spelling.set_title(&title);
+                self.schedule_count(&sender);
             }
             PageInput::Place(place) => self.go_to(place),
             PageInput::Online(is_online) => self.is_online = is_online,
             PageInput::Retry => self.input.retry(),
-            PageInput::Undo if self.editable => self.revert(BufferBinding::undo),
-            PageInput::Redo if self.editable => self.revert(BufferBinding::redo),
+            PageInput::Undo if self.view.is_editable() => self.revert(BufferBinding::undo),
+            PageInput::Redo if self.view.is_editable() => self.revert(BufferBinding::redo),
             PageInput::Undo | PageInput::Redo | PageInput::Person(_) => {}
             PageInput::Find => self.find.open(self.selected_text().as_deref()),
+            PageInput::Returned => {
+                self.told_undo.take();
+                self.schedule_count(&sender);
+            }
             PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
                 self.view.grab_focus();
@@ -260,8 +267,10 @@ impl Component for TextPage {
                 self.schedule_count(&sender);
             }
             TextEvent::Count => {
-                let text = self.input.text();
-                sender.spawn_oneshot_command(move || TextEvent::Counted(statistics::summary(&text)));
+                let (text, is_markdown) = (self.input.text(), self.tools.is_markdown());
+                sender.spawn_oneshot_command(move || {
+                    TextEvent::Counted(statistics::summary(&text, is_markdown))
+                });
             }
             TextEvent::Counted(summary) => {
                 let _ = sender.output(PageOutput::Summary(summary));
@@ -319,7 +328,7 @@ impl TextPage {
 
     fn update_editable(&self) {
         let read_only = self.input.is_read_only();
-        self.view.set_editable(self.editable && !read_only);
+        self.tools.set_editable(self.editable && !read_only);
         self.banner.set_message(read_only.then_some(tr(READ_ONLY)));
     }
 

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::path::PathBuf;
+use std::rc::Rc;
 use std::str::FromStr;
 
 use gtk::gdk::{Key, ModifierType};
@@ -46,7 +47,14 @@ pub(super) fn add_zoom_shortcuts(view: &impl IsA<gtk::Widget>) {
         style.load_from_data(&format!("textview {{ font-size: {}%; }}", percent * 6 / 5));
         percent
     };
-    let percent = Cell::new(show(load(ZOOM).unwrap_or(ZOOM_USUAL)));
+    let percent = Rc::new(Cell::new(show(load(ZOOM).unwrap_or(ZOOM_USUAL))));
+    // The user may have zoomed in another document while this one was hidden.
+    let (current, restore) = (Rc::clone(&percent), show.clone());
+    view.connect_realize(move |_| {
+        if let Some(saved) = load(ZOOM).filter(|saved| *saved != current.get()) {
+            current.set(restore(saved));
+        }
+    });
     let keys = gtk::EventControllerKey::new();
     keys.connect_key_pressed(move |_, key, _, modifiers| {
         percent.set(show(match key {

@@ -1,28 +1,17 @@
 //! Word and line counts for the status bar.
 
 use rustidocs_document::text::VisibleText;
+use rustidocs_markdown::plain_text;
 
 use crate::i18n::trn;
 
-/// A summary such as `1 word · 1 line`. Words are separated by white space.
-pub(super) fn summary(text: &VisibleText) -> String {
-    let (words, lines) = (word_count(text), text.lines());
+/// A summary such as `1 word · 1 line`. Words are separated by white space, and markup is not counted.
+pub(super) fn summary(text: &VisibleText, is_markdown: bool) -> String {
+    let plain = if is_markdown { plain_text(&text.to_string()) } else { text.to_string() };
+    let (words, lines) = (plain.split_whitespace().count(), text.lines());
     let words = trn!("{count} word", "{count} words", words, count = group_digits(words));
     let lines = trn!("{count} line", "{count} lines", lines, count = group_digits(lines));
     format!("{words} · {lines}")
-}
-
-fn word_count(text: &VisibleText) -> usize {
-    let mut words = 0;
-    let mut inside = false;
-    for chunk in text.chunks() {
-        for c in chunk.chars() {
-            let white = c.is_whitespace();
-            words += usize::from(!white && !inside);
-            inside = !white;
-        }
-    }
-    words
 }
 
 fn group_digits(count: usize) -> String {
@@ -47,13 +36,13 @@ mod tests {
             include_str!("statistics.tsv").lines().filter_map(|line| line.split_once('\t'))
         {
             let text: String = serde_json::from_str(text).unwrap();
-            assert_eq!(summary(&VisibleText::new(&text)), expected, "{text:?}");
+            assert_eq!(summary(&VisibleText::new(&text), true), expected, "{text:?}");
         }
     }
 
     #[test]
     fn large_counts_are_grouped() {
         let long = "word ".repeat(12_345);
-        assert_eq!(summary(&VisibleText::new(&long)), "12\u{202F}345 words · 1 line");
+        assert_eq!(summary(&VisibleText::new(&long), false), "12\u{202F}345 words · 1 line");
     }
 }

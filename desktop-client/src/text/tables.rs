@@ -13,6 +13,7 @@ use super::editing::EditHandle;
 use super::input::BufferBinding;
 use super::view::DocumentView;
 use crate::i18n::tr;
+use crate::ui::controls;
 
 /// Makes a button insert a table, or open the table menu if the caret is in one.
 pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
@@ -64,7 +65,7 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
             // The chosen action runs after this signal, and is found through the parent.
             let (popover, editing) = (popover.clone(), editing.clone());
             glib::idle_add_local_once(move || {
-                popover.unparent();
+                controls::remove_popover(&popover);
                 focus(&editing);
             });
         });

@@ -142,7 +142,7 @@ impl TagStyle {
         .build();
         let (light, dark) = match self {
             TagStyle::Quote | TagStyle::Mark => ("#727177", "#9a9996"),
-            TagStyle::Link | TagStyle::Raised => ("#1a5fb4", "#78aeed"),
+            TagStyle::Link | TagStyle::Raised => crate::ui::style::ACCENT,
             _ => return tag,
         };
         let color = move |_: &_, is_dark| Some(if is_dark { dark } else { light });

@@ -1,12 +1,12 @@
-//! The Markdown toolbar and shortcuts. The web app uses the same order.
+//! The Markdown toolbar and shortcuts.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use gtk::gdk::{Key, ModifierType};
 use gtk::glib;
 use gtk::prelude::*;
-use relm4::gtk;
+use relm4::{adw, gtk};
 use rustidocs_markdown::{MarkdownCommand, edit};
 
 use super::editing::EditHandle;
@@ -15,50 +15,17 @@ use super::preview::{Preview, PreviewMode};
 use super::view::DocumentView;
 use super::{images, outline, preferences, ranges, tables};
 use crate::i18n::tr;
-use crate::sheet::tools::icons::drawing_area;
-use crate::ui::accessible::{menu_button, named};
-
-/// A desktop theme icon, or lines in a 16-unit square.
-enum Icon {
-    Named(&'static str),
-    Lines(&'static [&'static [(u8, u8)]]),
-}
-
-const HEADING: Icon = Icon::Lines(&[&[(3, 2), (3, 14)], &[(13, 2), (13, 14)], &[(3, 8), (13, 8)]]);
-const CODE: Icon = Icon::Lines(&[&[(6, 3), (1, 8), (6, 13)], &[(10, 3), (15, 8), (10, 13)]]);
-const LINK: Icon = Icon::Lines(&[
-    &[(7, 4), (10, 1), (13, 1), (15, 3), (15, 6), (12, 9)],
-    &[(9, 12), (6, 15), (3, 15), (1, 13), (1, 10), (4, 7)],
-    &[(5, 11), (11, 5)],
-]);
-const TASK: Icon = Icon::Lines(&[&[(9, 2), (2, 2), (2, 14), (14, 14), (14, 9)], &[(5, 7), (8, 10), (15, 2)]]);
-const QUOTE: Icon = Icon::Lines(&[
-    &[(6, 8), (2, 8), (2, 4), (6, 4), (6, 10), (3, 13)],
-    &[(14, 8), (10, 8), (10, 4), (14, 4), (14, 10), (11, 13)],
-]);
-const TABLE: Icon =
-    Icon::Lines(&[&[(1, 2), (15, 2), (15, 14), (1, 14), (1, 1)], &[(1, 7), (15, 7)], &[(8, 2), (8, 14)]]);
-const PICTURE: Icon = Icon::Lines(&[
-    &[(1, 2), (15, 2), (15, 14), (1, 14), (1, 1)],
-    &[(1, 13), (6, 7), (9, 11), (11, 9), (15, 13)],
-    &[(10, 5), (12, 5)],
-]);
-const SHEET: Icon = Icon::Lines(&[
-    &[(1, 1), (1, 14), (15, 14)],
-    &[(5, 14), (5, 8)],
-    &[(9, 14), (9, 3)],
-    &[(13, 14), (13, 6)],
-]);
-const OUTLINE: Icon =
-    Icon::Lines(&[&[(1, 2), (12, 2)], &[(5, 6), (15, 6)], &[(1, 10), (12, 10)], &[(5, 14), (15, 14)]]);
-const SOURCE: Icon =
-    Icon::Lines(&[&[(6, 1), (4, 15)], &[(12, 1), (10, 15)], &[(2, 5), (15, 5)], &[(1, 11), (14, 11)]]);
+use crate::ui::controls::{self, Control};
 
 /// The tools of one view.
 pub(super) struct Tools {
-    root: gtk::ScrolledWindow,
-    formats: gtk::Box,
-    source: gtk::ToggleButton,
+    root: gtk::Box,
+    buttons: RefCell<Vec<(Control, gtk::Widget)>>,
+    /// The Edit and Preview buttons.
+    modes: gtk::Box,
+    is_previewing: Cell<bool>,
+    shows_source: Cell<bool>,
+    can_edit: Cell<bool>,
     view: DocumentView,
     input: Rc<BufferBinding>,
     editing: EditHandle,
@@ -71,94 +38,29 @@ impl Tools {
         let is_markdown = Rc::new(Cell::new(true));
         let tools = Rc::new(Tools {
             editing: EditHandle::new(view, input, &is_markdown),
-            // In a narrow window, the row scrolls.
-            root: gtk::ScrolledWindow::builder()
-                .vscrollbar_policy(gtk::PolicyType::Never)
-                .hscrollbar_policy(gtk::PolicyType::External)
-                .css_classes(["tool-row"])
-                .build(),
-            formats: gtk::Box::builder().hexpand(true).build(),
-            source: button(tr("Show source"), &SOURCE),
+            root: gtk::Box::builder().css_classes(["tool-bar"]).build(),
+            buttons: RefCell::default(),
+            modes: gtk::Box::builder().css_classes(["tools", "modes"]).build(),
+            is_previewing: Cell::new(false),
+            shows_source: Cell::new(preferences::load(preferences::SOURCE).unwrap_or(false)),
+            can_edit: Cell::new(view.is_editable()),
             view: view.clone(),
             input: Rc::clone(input),
             preview: Preview::bind(view, input),
             is_markdown,
         });
-        for (command, name, icon) in [
-            (MarkdownCommand::NextHeading, tr("Heading"), HEADING),
-            (MarkdownCommand::Bold, tr("Bold (Ctrl+B)"), Icon::Named("format-text-bold-symbolic")),
-            (MarkdownCommand::Italic, tr("Italic (Ctrl+I)"), Icon::Named("format-text-italic-symbolic")),
-            (
-                MarkdownCommand::Strike,
-                tr("Strikethrough (Ctrl+Shift+X)"),
-                Icon::Named("format-text-strikethrough-symbolic"),
-            ),
-            (MarkdownCommand::Code, tr("Code (Ctrl+E)"), CODE),
-            (MarkdownCommand::Link, tr("Link (Ctrl+Shift+K)"), LINK),
-            (
-                MarkdownCommand::List,
-                tr("Bulleted list (Ctrl+Shift+8)"),
-                Icon::Named("view-list-bullet-symbolic"),
-            ),
-            (
-                MarkdownCommand::NumberedList,
-                tr("Numbered list (Ctrl+Shift+7)"),
-                Icon::Named("view-list-ordered-symbolic"),
-            ),
-            (MarkdownCommand::TaskList, tr("Checklist (Ctrl+Shift+9)"), TASK),
-            (MarkdownCommand::Quote, tr("Quote"), QUOTE),
-        ] {
-            let button: gtk::Button = button(name, &icon);
-            button.connect_clicked(glib::clone!(
-                #[weak]
-                tools,
-                move |_| {
-                    tools.run(command);
-                    tools.view.grab_focus();
-                }
-            ));
-            tools.formats.append(&button);
-        }
-        let table = button(tr("Table"), &TABLE);
-        tables::bind_button(&table, &tools.editing);
+        let row = controls::toolbar("textToolbar", |control| {
+            let button = control.window_button().or_else(|| tools.button(control))?;
+            // A button with an action controls its own sensitivity, so its parent is disabled instead.
+            let parent: gtk::Widget = adw::Bin::builder().child(&button).build().upcast();
+            tools.buttons.borrow_mut().push((control, parent.clone()));
+            Some(parent)
+        });
+        row.set_hexpand(true);
+        tools.root.append(&row);
+        tools.add_mode_buttons();
         tables::keep_caret_in_cells(view, input);
-        tools.formats.append(&table);
-        for (name, icon, choose) in [
-            (tr("Image"), PICTURE, images::choose as fn(&EditHandle)),
-            (tr("Insert linked range or chart"), SHEET, ranges::show_dialog),
-        ] {
-            let (button, editing): (gtk::Button, _) = (button(name, &icon), tools.editing.clone());
-            button.connect_clicked(move |_| choose(&editing));
-            tools.formats.append(&button);
-        }
         images::bind(&tools.editing);
-        view.bind_property("editable", &tools.formats, "sensitive").sync_create().build();
-        let row = gtk::Box::builder().css_classes(["text-tools"]).build();
-        row.append(&tools.formats);
-        let find: gtk::Button = button(tr("Find (Ctrl+F)"), &Icon::Named("edit-find-symbolic"));
-        find.set_action_name(Some("win.find"));
-        row.append(&find);
-        let headings = menu_button(tr("Outline"));
-        headings.set_child(Some(&icon(&OUTLINE)));
-        headings.set_has_frame(false);
-        headings.set_create_popup_func(glib::clone!(
-            #[weak]
-            tools,
-            move |button| button.set_popover(Some(&outline::popover(&tools.view, &tools.input.text())))
-        ));
-        row.append(&headings);
-        row.append(&tools.source);
-        tools.root.set_child(Some(&row));
-
-        tools.source.set_active(preferences::load(preferences::SOURCE).unwrap_or(false));
-        tools.source.connect_toggled(glib::clone!(
-            #[weak]
-            tools,
-            move |source| {
-                tools.show();
-                preferences::store(preferences::SOURCE, source.is_active());
-            }
-        ));
         let keys =
             gtk::EventControllerKey::builder().propagation_phase(gtk::PropagationPhase::Capture).build();
         let weak = Rc::downgrade(&tools);
@@ -171,11 +73,90 @@ impl Tools {
         tools
     }
 
-    pub(super) fn widget(&self) -> &gtk::ScrolledWindow {
+    fn button(self: &Rc<Self>, control: Control) -> Option<gtk::Widget> {
+        let command = match control.id {
+            "heading" => MarkdownCommand::NextHeading,
+            "bold" => MarkdownCommand::Bold,
+            "italic" => MarkdownCommand::Italic,
+            "strike" => MarkdownCommand::Strike,
+            "code" => MarkdownCommand::Code,
+            "link" => MarkdownCommand::Link,
+            "list" => MarkdownCommand::List,
+            "quote" => MarkdownCommand::Quote,
+            "numbers" => MarkdownCommand::NumberedList,
+            "task" => MarkdownCommand::TaskList,
+            "picture" => return Some(self.on_click(control.button(), |it| images::choose(&it.editing))),
+            "chart" => return Some(self.on_click(control.button(), |it| ranges::show_dialog(&it.editing))),
+            "outline" => return Some(self.outline_button(control)),
+            "source" => return Some(self.source_button(control)),
+            "table" => {
+                let button: gtk::Button = control.button();
+                tables::bind_button(&button, &self.editing);
+                return Some(button.upcast());
+            }
+            _ => return None,
+        };
+        Some(self.on_click(control.button(), move |tools| _ = tools.run(command)))
+    }
+
+    fn outline_button(self: &Rc<Self>, control: Control) -> gtk::Widget {
+        let button: gtk::MenuButton = control.button();
+        button.set_create_popup_func(glib::clone!(
+            #[weak(rename_to = tools)]
+            self,
+            move |button| button.set_popover(Some(&outline::popover(&tools.view, &tools.input.text())))
+        ));
+        button.upcast()
+    }
+
+    fn source_button(self: &Rc<Self>, control: Control) -> gtk::Widget {
+        let button: gtk::ToggleButton = control.button();
+        button.set_active(self.shows_source.get());
+        self.on_click(button.upcast(), |tools| {
+            tools.shows_source.set(!tools.shows_source.get());
+            preferences::store(preferences::SOURCE, tools.shows_source.get());
+            tools.show();
+        })
+    }
+
+    fn add_mode_buttons(self: &Rc<Self>) {
+        for (label, is_preview) in [(tr("Edit"), false), (tr("Preview"), true)] {
+            let button =
+                gtk::ToggleButton::builder().label(label).has_frame(false).focus_on_click(false).build();
+            button.set_group(self.modes.first_child().and_downcast_ref::<gtk::ToggleButton>());
+            button.set_active(!is_preview);
+            self.modes.append(&self.on_click(button.upcast(), move |tools| {
+                tools.is_previewing.set(is_preview);
+                tools.show();
+            }));
+        }
+        self.root.append(&self.modes);
+    }
+
+    /// Makes a button focus the document and run an action.
+    fn on_click(self: &Rc<Self>, button: gtk::Button, action: impl Fn(&Tools) + 'static) -> gtk::Widget {
+        let tools = Rc::downgrade(self);
+        button.connect_clicked(move |_| {
+            if let Some(tools) = tools.upgrade() {
+                tools.view.grab_focus();
+                action(&tools);
+            }
+        });
+        button.upcast()
+    }
+
+    /// Sets whether the user can edit the document. The preview is always read-only.
+    pub(super) fn set_editable(&self, can_edit: bool) {
+        if self.can_edit.replace(can_edit) != can_edit {
+            self.show();
+        }
+    }
+
+    pub(super) fn widget(&self) -> &gtk::Box {
         &self.root
     }
 
-    /// Only Markdown has tools and a preview.
+    /// Only Markdown has formatting and a preview.
     pub(super) fn set_title(&self, title: &str) {
         self.is_markdown.set(rustidocs_markdown::is_markdown(title));
         self.show();
@@ -186,13 +167,26 @@ impl Tools {
     }
 
     fn show(&self) {
-        self.root.set_visible(self.is_markdown.get());
-        self.input.shows_grids.set(self.is_markdown.get() && !self.source.is_active());
-        self.preview.set_mode(match (self.is_markdown.get(), self.source.is_active()) {
-            (false, _) => PreviewMode::Plain,
-            (true, true) => PreviewMode::Source,
-            (true, false) => PreviewMode::Live,
-        });
+        let mode = match (self.is_markdown(), self.is_previewing.get(), self.shows_source.get()) {
+            (false, ..) => PreviewMode::Plain,
+            (true, true, _) => PreviewMode::Rendered,
+            (true, false, true) => PreviewMode::Source,
+            (true, false, false) => PreviewMode::Live,
+        };
+        let is_editor = mode != PreviewMode::Rendered;
+        self.view.set_editable(is_editor && self.can_edit.get());
+        self.view.set_cursor_visible(is_editor);
+        self.modes.set_visible(self.is_markdown());
+        for (control, button) in self.buttons.borrow().iter() {
+            let needs = |condition| control.needs().any(|it| it == condition);
+            button.set_visible(self.is_markdown() || !needs("markdown"));
+            button.set_sensitive(match control.id {
+                "source" => is_editor,
+                _ => self.view.is_editable() || !needs("edit"),
+            });
+        }
+        self.input.shows_grids.set(mode.hides_markup());
+        self.preview.set_mode(mode);
     }
 
     /// Runs a command. Returns false if it does not apply, so that the view gets the key.
@@ -233,32 +227,4 @@ fn command_for_key(key: Key, code: u32, modifiers: ModifierType) -> Option<Markd
         (true, false, true, _, level @ 1..=3) => MarkdownCommand::Heading(level as u8),
         _ => return None,
     })
-}
-
-/// A button whose name is also its tooltip. Clicking it does not move keyboard focus.
-fn button<T: IsA<gtk::Button> + IsA<gtk::Widget> + IsA<glib::Object> + Default>(
-    name: &str,
-    icon: &Icon,
-) -> T {
-    let button: T = named(name);
-    button.set_tooltip_text(Some(name));
-    button.set_focus_on_click(false);
-    button.add_css_class("flat");
-    button.set_child(Some(&self::icon(icon)));
-    button
-}
-
-fn icon(icon: &Icon) -> gtk::Widget {
-    match *icon {
-        Icon::Named(name) => gtk::Image::from_icon_name(name).upcast(),
-        Icon::Lines(lines) => drawing_area(16, 16, move |context, color| {
-            context.set_source_color(color);
-            for line in lines {
-                line.iter().for_each(|(x, y)| context.line_to((*x).into(), (*y).into()));
-                // If drawing fails, the icon is simply blank.
-                let _ = context.stroke();
-            }
-        })
-        .upcast(),
-    }
 }

@@ -1,6 +1,6 @@
 //! A text view that shows remote carets and keeps a readable width.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use gtk::glib;
 use gtk::prelude::*;
@@ -62,11 +62,33 @@ impl DocumentView {
                 outer.configure(own.value(), own.lower(), own.upper(), step, page, own.page_size());
             }
         );
+        self.correct_scroll_anchoring(&own);
         own.connect_changed(tell.clone());
         own.connect_value_changed(tell);
         self.set_vadjustment(Some(&own));
         outer.connect_value_changed(move |outer| own.set_value(outer.value()));
         scroller
+    }
+
+    /// Keeps the visible text still when lines above it change height. GTK 4.8 updates the view's offset
+    /// correctly, but leaves out the top margin when it passes that offset to the adjustment. This handler
+    /// must be connected before the view's own.
+    fn correct_scroll_anchoring(&self, adjustment: &gtk::Adjustment) {
+        let (view, previous) = (self.downgrade(), Cell::new(0.0_f64));
+        adjustment.connect_value_changed(move |adjustment| {
+            let Some(view) = view.upgrade() else { return };
+            let (offset, page) = (f64::from(view.visible_rect().y()), adjustment.page_size());
+            let anchored = offset + f64::from(view.top_margin());
+            // In ordinary scrolling, the adjustment moves first.
+            let view_moved_first = (previous.replace(adjustment.value()) - anchored).abs() >= 1.0;
+            let lacks_margin =
+                (adjustment.value() - offset.min(adjustment.upper() - page).max(0.0)).abs() < 1.0;
+            if view_moved_first && lacks_margin {
+                previous.set(anchored);
+                adjustment.set_upper(adjustment.upper().max(anchored + page));
+                adjustment.set_value(anchored);
+            }
+        });
     }
 
     /// Centers the column in a view of this width.
@@ -124,7 +146,16 @@ mod imp {
         }
     }
 
-    impl WidgetImpl for DocumentView {}
+    impl WidgetImpl for DocumentView {
+        /// Preserves a hidden page's selection, which GTK clears along with the primary clipboard.
+        fn unrealize(&self) {
+            let buffer = self.obj().buffer();
+            let [head, anchor] =
+                [buffer.get_insert(), buffer.selection_bound()].map(|mark| buffer.iter_at_mark(&mark));
+            self.parent_unrealize();
+            buffer.select_range(&head, &anchor);
+        }
+    }
 
     impl TextViewImpl for DocumentView {
         /// Copies without tags. GTK would paste each styled piece as a separate edit.

@@ -1,5 +1,5 @@
-//! The banner above a page, which tells the user that the connection is lost or the document cannot be edited
-//! here.
+//! The banner below a page, which tells the user that the connection is lost or the document cannot be edited
+//! here. Above the page, it would move the content under the pointer whenever it appeared.
 
 use gtk::prelude::*;
 use relm4::gtk;
@@ -29,7 +29,7 @@ impl Banner {
         inner.append(&label);
         row.append(&inner);
         let revealer = gtk::Revealer::builder()
-            .transition_type(gtk::RevealerTransitionType::SlideDown)
+            .transition_type(gtk::RevealerTransitionType::SlideUp)
             .child(&row)
             .build();
         revealer.set_visible(false);

@@ -33,7 +33,13 @@ impl Collaborators {
         let list: gtk::ListBox = named(tr("People in this document"));
         list.set_selection_mode(gtk::SelectionMode::None);
         list.add_css_class("people");
-        let popover = gtk::Popover::builder().child(&list).build();
+        let content = gtk::Box::new(gtk::Orientation::Vertical, 6);
+        let rename = gtk::Button::builder().label(tr("Change name…")).action_name("win.your-name").build();
+        content.append(&list);
+        content.append(&rename);
+        let popover = gtk::Popover::builder().child(&content).build();
+        let weak = popover.downgrade();
+        rename.connect_clicked(move |_| weak.upgrade().iter().for_each(PopoverExt::popdown));
         let button = gtk::MenuButton::builder()
             .child(&discs)
             .popover(&popover)
@@ -57,9 +63,9 @@ impl Collaborators {
 
     /// Shows these peers and the local user. A user with several windows appears once.
     pub fn show(&self, own: &Collaborator, peers: &[Peer]) {
-        let mut seen = BTreeSet::new();
+        let mut seen = BTreeSet::from([own.key()]);
         let people: Vec<&Collaborator> =
-            peers.iter().map(|peer| &peer.person).filter(|person| seen.insert(*person)).collect();
+            peers.iter().map(|peer| &peer.person).filter(|person| seen.insert(person.key())).collect();
         let everybody: Vec<Collaborator> = people.iter().copied().chain([own]).cloned().collect();
         self.button.set_visible(true);
         if *self.shown.borrow() == everybody {

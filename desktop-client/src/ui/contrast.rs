@@ -22,6 +22,15 @@ pub fn ensure_contrast(color: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
     shades.find(is_readable).unwrap_or(end)
 }
 
+/// Adapts a cell's fill to the theme's background. On a dark one, pale colors keep their hue but turn dark,
+/// and white becomes the background.
+pub fn themed_fill(fill: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
+    let (red, green, blue) = (fill.red(), fill.green(), fill.blue());
+    let paleness = (red.max(green).max(blue) + red.min(green).min(blue) - 1.0).max(0.0);
+    let shift = paleness * (1.0 - background.green());
+    gdk::RGBA::new(red - shift, green - shift, blue - shift, fill.alpha())
+}
+
 /// Blends two colors. `share` is the weight of the second.
 pub fn blend(from: &gdk::RGBA, to: &gdk::RGBA, share: f32) -> gdk::RGBA {
     let mix = |a: f32, b: f32| a + (b - a) * share;
@@ -37,6 +46,14 @@ fn luminance(color: &gdk::RGBA) -> f32 {
 mod tests {
     use super::*;
     use crate::session::collaborator::PALETTE;
+
+    #[test]
+    fn table_bands_turn_dark_only_in_dark_theme() {
+        let [band, navy, dark] = ["#dae3f3", "#1f3864", "#1e1e1e"].map(|it| gdk::RGBA::parse(it).unwrap());
+        assert_eq!(themed_fill(&band, &gdk::RGBA::WHITE), band);
+        assert!((luminance(&dark)..0.05).contains(&luminance(&themed_fill(&band, &dark))));
+        assert_eq!(themed_fill(&navy, &dark), navy);
+    }
 
     #[test]
     fn text_is_white_on_palette_and_black_on_bright_colors() {

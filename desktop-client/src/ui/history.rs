@@ -18,11 +18,19 @@ use super::panel::{Panel, PanelResult, format_date_time, join_details, local_tim
 use super::{changes, dialogs};
 use crate::i18n::tr;
 use crate::session::url::path_segment;
-use crate::session::{Api, DirectoryError};
+use crate::session::{Api, DirectoryError, DocumentHandle};
 
 /// How long Undo is offered after a restore, in seconds. After that, the previous version is still in the
 /// list.
 const UNDO_S: u32 = 30;
+
+#[derive(Clone, Copy, PartialEq)]
+enum HistoryMode {
+    Changes,
+    Authors,
+    /// The changes, including those to markup.
+    Source,
+}
 
 struct HistoryDialog {
     /// The path of the document.
@@ -30,18 +38,21 @@ struct HistoryDialog {
     /// The current version, and then a row for each of `versions`.
     list: gtk::ListBox,
     legend: gtk::FlowBox,
-    view: gtk::TextView,
+    view: adw::Bin,
+    handle: DocumentHandle,
+    is_markdown: bool,
     restore: OnceCell<gtk::Button>,
     older: OnceCell<gtk::Button>,
     versions: RefCell<Vec<Version>>,
-    shows_authors: Cell<bool>,
+    mode: Cell<HistoryMode>,
     /// Sequence number of the latest diff request. Responses to earlier ones are dropped.
     asked: Cell<u64>,
 }
 
 /// Opens the dialog.
-pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str) {
-    let (list, view): (gtk::ListBox, _) = (named(tr("Versions")), changes::view());
+pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str, is_markdown: bool) {
+    let (list, view): (gtk::ListBox, _) =
+        (named(tr("Versions")), adw::Bin::builder().hexpand(true).vexpand(true).build());
     list.add_css_class("navigation-sidebar");
     let legend =
         gtk::FlowBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["toolbar"]).build();
@@ -60,7 +71,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     );
     left.set_hexpand(false);
     right.append(&legend);
-    right.append(&gtk::ScrolledWindow::builder().child(&view).hexpand(true).vexpand(true).build());
+    right.append(&view);
     // In a narrow dialog, the version list overlays the changes.
     let separator = gtk::Separator::new(gtk::Orientation::Vertical);
     let content = adw::Flap::builder().flap(&left).separator(&separator).content(&right).build();
@@ -82,15 +93,18 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         restore: OnceCell::new(),
         older: OnceCell::new(),
         versions: RefCell::default(),
-        shows_authors: Cell::new(false),
+        handle: DocumentHandle::detached(id.clone(), around.1.clone()),
+        is_markdown,
+        mode: Cell::new(HistoryMode::Changes),
         asked: Cell::new(0),
     };
     let panel =
         Panel::open(around, &tr!("Version history for “{title}”", title), (1000, 640), &content, parts);
-    let modes = [(false, tr("Changes")), (true, tr("Authors"))];
+    let mut modes = vec![(HistoryMode::Changes, tr("Changes")), (HistoryMode::Authors, tr("Authors"))];
+    modes.extend(is_markdown.then(|| (HistoryMode::Source, tr("Markdown source"))));
     panel.header.pack_start(&toggle);
-    tools.append(&panel.dropdown(tr("View"), (&modes, &false), async |panel, shows_authors| {
-        panel.parts.shows_authors.set(shows_authors);
+    tools.append(&panel.dropdown(tr("View"), (&modes[..], &HistoryMode::Changes), async |panel, mode| {
+        panel.parts.mode.set(mode);
         panel.show().await.map(drop)
     }));
     tools.append(&panel.button(tr("Name version…"), tr("Name current version"), async |panel| {
@@ -129,7 +143,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
 impl Panel<HistoryDialog> {
     /// Loads the newest versions and shows the latest change.
     async fn read(self: &Rc<Self>) -> PanelResult {
-        let HistoryDialog { list, versions, shows_authors, .. } = &self.parts;
+        let HistoryDialog { list, versions, mode, .. } = &self.parts;
         versions.take();
         while let Some(row) = list.row_at_index(0) {
             list.remove(&row);
@@ -138,7 +152,7 @@ impl Panel<HistoryDialog> {
         self.load_older().await?;
         list.select_row(list.row_at_index(0).as_ref());
         if !self.show().await?
-            && !shows_authors.get()
+            && mode.get() != HistoryMode::Authors
             && self.selected_index() == 0
             && !versions.borrow().is_empty()
         {
@@ -201,16 +215,15 @@ impl Panel<HistoryDialog> {
 
     /// Shows the selected version. Returns false if it has no changes.
     async fn show(self: &Rc<Self>) -> Result<bool, DirectoryError> {
-        let HistoryDialog { path, legend, view, restore, older, versions, shows_authors, asked, .. } =
-            &self.parts;
+        let HistoryDialog { path, legend, view, restore, older, versions, mode, asked, .. } = &self.parts;
         let (place, number) = (self.selected_index(), asked.get() + 1);
         asked.set(number);
         restore.get().inspect(|restore| restore.set_sensitive(false));
-        changes::show(view, &Changes::default());
+        view.set_child(gtk::Widget::NONE);
         if place == versions.borrow().len() && older.get().is_some_and(WidgetExt::is_visible) {
             self.load_older().await?;
         }
-        let before = versions.borrow().get(place).filter(|_| !shows_authors.get()).cloned();
+        let before = versions.borrow().get(place).filter(|_| mode.get() != HistoryMode::Authors).cloned();
         let since = before.as_ref().map(|before| format!("?since={}", before.id)).unwrap_or_default();
         let changes: Changes =
             self.api.get(&format!("{path}/versions/{}/changes{since}", self.id_at(place))).await?;
@@ -218,7 +231,8 @@ impl Panel<HistoryDialog> {
             return Ok(true);
         }
         restore.get().inspect(|restore| restore.set_sensitive(place > 0));
-        changes::show(view, &changes);
+        let is_rendered = self.parts.is_markdown && mode.get() != HistoryMode::Source;
+        view.set_child(changes::view(&changes, is_rendered, &self.parts.handle).as_ref());
         while let Some(child) = legend.child_at_index(0) {
             legend.remove(&child);
         }

@@ -13,6 +13,7 @@
 //! - [`panel`]: dialogs that send requests. They are [`share`], [`history`] with [`changes`], [`trash`] and
 //!   [`members`], [`cluster`].
 //! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.
+//! - `controls`, `icons`: the toolbars, menus and icons shared with the web app.
 //! - [`adaptive`]: widgets that adapt to a narrow window.
 //! - [`style`]: colors and sizes; [`contrast`]: legible text on a user's color.
 
@@ -26,10 +27,12 @@ pub mod cluster;
 pub mod collaborators;
 pub mod comments;
 pub mod contrast;
+pub(crate) mod controls;
 pub mod dialogs;
 pub mod empty;
 pub mod find_bar;
 pub mod history;
+pub(crate) mod icons;
 pub mod keys;
 pub mod members;
 pub mod other_roots;

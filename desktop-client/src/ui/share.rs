@@ -23,9 +23,9 @@ use crate::session::{Api, DirectoryError, ServerAddress};
 
 /// The roles a link can grant, with their labels. The first is the default.
 const ROLES: [(AccessRole, &str); 4] = [
-    (AccessRole::Write, msgid("Editor")),
-    (AccessRole::Comment, msgid("Commenter")),
     (AccessRole::Read, msgid("Viewer")),
+    (AccessRole::Comment, msgid("Commenter")),
+    (AccessRole::Write, msgid("Editor")),
     (AccessRole::Admin, msgid("Manager (can share and delete)")),
 ];
 
@@ -87,9 +87,12 @@ pub fn open(
     title: &str,
     access: &Access,
 ) {
-    let (page, form) =
-        (adw::PreferencesPage::new(), adw::PreferencesGroup::builder().visible(access.links).build());
+    let (page, form) = (
+        adw::PreferencesPage::new(),
+        adw::PreferencesGroup::builder().title(tr("Guest access")).visible(access.links).build(),
+    );
     let people = Rows::add_to(&page, "");
+    let address = Rows::add_to(&page, "");
     page.add(&form);
     let (made, links) = (Rows::add_to(&page, ""), Rows::add_to(&page, tr("Links")));
     let parts =
@@ -101,9 +104,14 @@ pub fn open(
         &page,
         parts,
     );
+    let hint = match (access.links, server.has_token()) {
+        (true, _) => tr("Only people with access can open this link."),
+        (false, true) => tr(ONLY_OWNERS_SHARE),
+        (false, false) => tr(OPEN_TO_ALL),
+    };
+    address.set([panel.address_row(server.document_url(id).unwrap_or_default(), hint)]);
     if !access.links {
-        let hint = if server.has_token() { tr(ONLY_OWNERS_SHARE) } else { tr(OPEN_TO_ALL) };
-        return panel.parts.made.show_copyable(tr("URL"), server.document_url(id).unwrap_or_default(), hint);
+        return;
     }
     let (role, end) = (choice_row(tr("Anyone with the link"), &ROLES), choice_row(tr("Expires"), &ENDS));
     let (name, root) = (
@@ -119,7 +127,7 @@ pub fn open(
         let link: Value = panel.api.call(Method::POST, &format!("/links/{}", panel.parts.id), body).await?;
         let address = format!("{root}{}", link["address"].as_str().unwrap_or_default());
         panel.parts.made.show_copyable(
-            tr("URL"),
+            tr("New link"),
             address,
             tr("Copy this link now. You won’t be able to see it again."),
         );
@@ -136,6 +144,18 @@ pub fn open(
 }
 
 impl Panel<ShareDialog> {
+    /// Shows the document's plain address, which grants no access.
+    fn address_row(self: &Rc<Self>, url: String, hint: &str) -> adw::ActionRow {
+        let row = row(&url, hint, []);
+        row.set_title_lines(1);
+        row.add_suffix(&self.button(tr("Copy link"), tr("Copy link"), async move |panel| {
+            panel.window.clipboard().set_text(&url);
+            panel.toasts.add_toast(adw::Toast::new(tr("Copied")));
+            Ok(())
+        }));
+        row
+    }
+
     async fn load_links(self: &Rc<Self>) -> PanelResult {
         let links: Vec<ShareLink> = self.api.field(&format!("/links/{}", self.parts.id), "links").await?;
         self.parts.links.set(links.into_iter().map(|link| self.link_row(link)));

@@ -20,7 +20,7 @@ use super::panel::{join_details, local_time};
 use crate::i18n::{msgid, tr};
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
 use crate::session::{DirectoryError, DocumentEntry, ListFilter};
-use crate::sheet::tools::icons::drawing_area;
+use crate::ui::icons::drawing_area;
 
 /// Time allowed for GTK to lay out new rows: a few frames.
 const LAYOUT_WAIT: Duration = Duration::from_millis(120);

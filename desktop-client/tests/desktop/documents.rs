@@ -132,6 +132,19 @@ fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
     ana.type_text("hello");
     ana.wait_text("hello");
 
+    // Both documents keep their selection and undo history.
+    ana.press(&["shift+Left"]);
+    ana.click("Plan, spreadsheet");
+    ana.wait_sheet("A1: switched");
+    ana.press(&["ctrl+z"]);
+    ana.wait_sheet("A1: 7");
+    ana.click("Untitled document, document");
+    ana.wait_text("hello");
+    ana.type_text("!");
+    ana.wait_text("hell!");
+    ana.press(&["ctrl+z"; 6]);
+    ana.wait_text("");
+
     ana.press(&["ctrl+shift+n"]);
     ana.wait_sheet("A1: empty");
     ana.wait_label("All changes saved");

@@ -1,5 +1,5 @@
-//! The service deployed as in `docs/HOSTING.md`, with users on other machines. They connect by host name,
-//! over plain HTTP, with a 100 ms round-trip time (`doc-service/tests/node/line.mjs`).
+//! The service deployed as in `docs/hosting/setup.md`, with users on other machines. They connect by host
+//! name, over plain HTTP, with a 100 ms round-trip time (`doc-service/tests/node/line.mjs`).
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -46,7 +46,7 @@ fn remote_users_collaborate_over_stalled_or_slow_connection() {
 fn remote_users_collaborate_behind_nginx_subpath() {
     isolated(|| {
         let servers = Servers::new(1);
-        let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Let people in"));
+        let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Invite users"));
         let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
         // The URL also opens the list without its trailing slash.
         let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
@@ -79,7 +79,9 @@ fn guest_reviewed_minutes_with_image_and_live_cells_open_in_libreoffice() {
         ben.type_text(" of May");
         pages.call("comeBack", json!({}));
         ben.click("Comments");
+        ben.press(&["ctrl+End"]);
         ben.wait_label("Replace with: Sunday");
+        ben.wait_label("Your reply");
         ben.click("Accept");
 
         let file = folder.path().join("minutes.docx");
@@ -107,7 +109,7 @@ fn guest_reviewed_minutes_with_image_and_live_cells_open_in_libreoffice() {
 
 /// Starts the service as the guide describes. Returns it with an owner link and a writer link.
 fn start(servers: &Servers) -> (Process, [String; 2]) {
-    let ([start], [invite]) = (commands("Start"), commands("Let people in"));
+    let ([start], [invite]) = (commands("Start"), commands("Invite users"));
     // `script` gives it a terminal.
     let service = servers.serve(0, &format!("script --quiet --flush --command 'exec {start}' /dev/null"));
     let first_link = wait::until_some("the first link is printed", || {

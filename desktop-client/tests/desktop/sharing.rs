@@ -18,6 +18,10 @@ fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
     ana.type_text("Ana");
     ana.click("Share");
     ana.wait_label("Share “notes”");
+    ana.wait_label("Only people with access can open this link.");
+    ana.wait_label("Viewer");
+    ana.click("Anyone with the link");
+    ana.press(&["Down", "Down", "Return"]);
     ana.click("Create link");
     let link = ana.wait_for("a link", |sight| sight.link().is_some()).link().unwrap_or_default();
     let ben = desktop.open(&[&link], "Ben");
@@ -63,8 +67,15 @@ fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &AppWindow) {
 
     let gil = desktop.open(&[&link], "Gil");
     ana.wait_label("Replace with: Sunday");
+    gil.click("Comments");
+    gil.click("Go to Monday");
+    gil.click("Your reply");
+    gil.type_text("Than");
     ana.click("Accept");
     gil.wait_text("We meet on Sunday");
+    // The reply keeps its text and the focus.
+    gil.type_text("ks");
+    gil.wait_for("the draft", |sight| sight.entry("Your reply").as_deref() == Some("Thanks"));
 }
 
 /// The link does not say that the document is a spreadsheet, so the app has to switch pages.

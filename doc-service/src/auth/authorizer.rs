@@ -238,17 +238,15 @@ impl Auth {
         require_at_least(self.role(claims, document).await?, needed)
     }
 
-    /// Returns true if the caller could have deleted this document. Its links were deleted with it.
-    pub fn can_restore(&self, claims: &Claims, meta: &Meta) -> bool {
+    /// Returns the role that the caller had in a deleted document. Its links were deleted with it.
+    pub fn role_in_deleted(&self, claims: &Claims, meta: &Meta) -> Option<AccessRole> {
         let covers = match &claims.scope {
-            TokenScope::Everything | TokenScope::Workspace(_) => {
-                return role_in(claims, meta) == Some(AccessRole::Admin);
-            }
+            TokenScope::Everything | TokenScope::Workspace(_) => return role_in(claims, meta),
             TokenScope::Documents(patterns) => patterns.iter().any(|pattern| pattern.covers(&meta.id)),
             TokenScope::Document(own) => claims.link.is_none() && scope::belongs_to(&meta.id, own),
             TokenScope::Metrics => false,
         };
-        covers && claims.role == AccessRole::Admin
+        covers.then_some(claims.role)
     }
 
     /// Returns a new document's sharing settings: private if a user creates it, workspace-wide if an API
@@ -364,10 +362,10 @@ impl Auth {
 
     /// Returns the access reported to a client with this role in a document.
     pub fn access(&self, claims: &Claims, role: AccessRole) -> Access {
-        let name = claims.identity.as_ref().and_then(|identity| identity.name.clone());
+        let super::Identity { name, id: user } = claims.identity.clone().unwrap_or_default();
         let (member, links) =
             (claims.member().map(str::to_owned), role == AccessRole::Admin && self.supports_links());
-        Access { role, name, expires: claims.expires, links, member, team: self.can_view_team(claims) }
+        Access { role, name, user, expires: claims.expires, links, member, team: self.can_view_team(claims) }
     }
 
     /// Returns true if links can be created, which requires a secret.

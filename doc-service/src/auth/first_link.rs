@@ -4,6 +4,7 @@ use std::io::{IsTerminal, Write, stdout};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
+use rustidocs_document::users::collaborator::PLACEHOLDER_NAME;
 use rustidocs_document::users::member::MemberState;
 use rustidocs_runtime::fs;
 use shared::limits::INVITATION_DAYS;
@@ -22,7 +23,7 @@ pub async fn announce(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted:
     let file = secret.with_file_name(FIRST_LINK_FILE);
     let written = async {
         let invite = |team: &mut Team| {
-            let account = team.add("Administrator", None, AccessRole::Admin, MemberState::Invited)?;
+            let account = team.add(PLACEHOLDER_NAME, None, AccessRole::Admin, MemberState::Invited)?;
             Ok(account.issue(MemberCredential::for_days(INVITATION_DAYS, true)))
         };
         let token =

@@ -166,8 +166,10 @@ impl Collaborators {
     fn decode(&mut self) {
         let decoded = self.elsewhere.states().filter_map(|(client, state)| {
             let Presence { user, sheet, .. } = Presence::from_json(state);
-            let PresenceUser { name, color, .. } = user?;
-            Some((client, UserPresence { person: Collaborator::new(&name, Some(&color)), cursor: sheet }))
+            let PresenceUser { name, color, id, device, .. } = user?;
+            let person =
+                Collaborator::new(&name, Some(&color)).identified_by(id.as_deref(), device.as_deref());
+            Some((client, UserPresence { person, cursor: sheet }))
         });
         self.decoded = decoded.collect();
         self.changed = true;
@@ -176,8 +178,8 @@ impl Collaborators {
 
 impl UserPresence {
     fn to_json(&self) -> String {
-        let Collaborator { name, color } = self.person.clone();
-        let user = Some(PresenceUser { name, color, color_light: String::new() });
+        let Collaborator { name, color, id, device } = self.person.clone();
+        let user = Some(PresenceUser { name, color, color_light: String::new(), id, device });
         Presence { user, cursor: None, sheet: self.cursor.clone() }.to_json()
     }
 }

@@ -129,10 +129,11 @@ const requests = {
     await editor(ana).getByRole('checkbox', { name: 'tea' }).click()
     await editor(ana).getByRole('checkbox', { name: 'tea', checked: true }).waitFor()
     assert.doesNotMatch(await editor(ana).innerText(), /\*paint\*/)
-    await ana.getByRole('button', { name: 'Show source' }).click()
+    await ana.getByRole('button', { name: 'Markdown source' }).click()
     assert.match(await editor(ana).innerText(), /\*paint\*.*- \[x\] tea/s)
-    await ana.getByRole('button', { name: 'Show source' }).click()
-    await ana.getByRole('button', { name: 'Split' }).click()
+    await ana.getByRole('button', { name: 'Markdown source' }).click()
+    await ana.getByRole('button', { name: 'Preview' }).click()
+    assert(await ana.getByRole('button', { name: 'Bold' }).isDisabled())
     const preview = ana.getByRole('article', { name: 'Preview' })
     await preview.locator('em', { hasText: 'paint' }).waitFor()
     await preview.getByText('<img src=x').waitFor()
@@ -144,6 +145,9 @@ const requests = {
     assert.equal(new URL(ana.url()).hash, '')
     await accessible(ana)
     await ana.getByRole('button', { name: 'Edit', exact: true }).click()
+    await ana.keyboard.press('Control+/')
+    await ana.getByRole('dialog', { name: 'Keyboard shortcuts' }).getByText('Ctrl+Shift+8').waitFor()
+    await ana.keyboard.press('Escape')
     await keepsRight('#getting-started-guide')
   },
 
@@ -248,7 +252,7 @@ const requests = {
     const dialog = page.getByRole('dialog', { name: 'Delete “House”?' })
     await dialog.getByRole('button', { name: 'Delete' }).click()
     await page.getByRole('heading', { name: 'No documents yet' }).waitFor()
-    await ben.getByText('This document was deleted.').first().waitFor()
+    await ben.getByText(/This document was deleted|“House” is in the trash/).first().waitFor()
     await page.close()
   },
 

@@ -39,6 +39,28 @@ await serve({
     await ana.getByText('Accepted by Root').waitFor()
   },
 
+  async discuss () {
+    await ana.locator('.cm-content').focus()
+    for (const key of ['Control+Home', 'Control+Shift+ArrowRight']) await ana.keyboard.press(key)
+    await press(ana, 'Comment on selection')
+    await ana.keyboard.type('Who')
+    await press(ana, 'Send')
+    await press(gil, 'Comments')
+    await gil.getByText('Who', { exact: true }).click()
+    await gil.getByRole('textbox', { name: 'Your reply' }).fill('Ask ')
+    await press(ana, 'Comment options')
+    await ana.getByRole('menuitem', { name: 'Edit' }).click()
+    await ana.keyboard.type(' else, @ros\n')
+    await press(ana, 'Save')
+    await press(ana, 'Resolve')
+    for (const words of ['Who else, @Rosa', 'Resolved by Root']) await gil.getByText(words).waitFor()
+    // The reply still has its text and the focus.
+    await gil.keyboard.type('@ros')
+    assert.equal(await gil.getByRole('option').count(), 0, 'guests cannot list members')
+    await press(gil, 'Reply')
+    await ana.getByText('Ask @ros').waitFor()
+  },
+
   async commentOnCell () {
     await ana.goto(`/d/shop#${token}`)
     await ana.getByRole('gridcell').first().waitFor()

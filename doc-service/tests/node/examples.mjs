@@ -1,4 +1,4 @@
-// Users try `examples/tiptap` in Chromium, and a page runs the JavaScript from docs/API.md. See
+// Users try `examples/tiptap` in Chromium, and a page runs the JavaScript from docs/building/http-api.md. See
 // `chromium.mjs` for the requests.
 //
 //   node examples.mjs HOST:PORT
@@ -40,7 +40,7 @@ await serve({
   },
 
   async follow ({ token }) {
-    const [, code] = readFileSync(new URL('docs/API.md', root), 'utf8').match(/```js\n(.*?)```/s)
+    const [, code] = readFileSync(new URL('docs/building/http-api.md', root), 'utf8').match(/```js\n(.*?)```/s)
     assert(code.trim().split('\n').length <= 10)
     const address = `http://${NAME}:8080/documents/handbook/events?token=${token}`
     await ben.evaluate(`console.log = (...said) => { globalThis.said = said }\n${code.replace(/http:[^']*/, address)}`)

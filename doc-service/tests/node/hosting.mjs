@@ -1,4 +1,4 @@
-// Ana (desktop) and Cleo (phone) use a service deployed as in docs/HOSTING.md. Driven by a test: see
+// Ana (desktop) and Cleo (phone) use a service deployed as in docs/hosting/setup.md. Driven by a test: see
 // `chromium.mjs`.
 //
 //   node hosting.mjs HOST:PORT
@@ -33,6 +33,11 @@ async function makeAndShare (page, kind) {
   await button(page, kind).click()
   await saved(page)
   await button(page, 'Share').click()
+  await button(page, 'Copy link').click()
+  await until('the plain address is on the clipboard', async () => await clipboard() === page.url())
+  const role = page.getByRole('combobox', { name: 'Anyone with the link' })
+  await until('new links are view-only', async () => await role.inputValue() === 'read')
+  await role.selectOption('write')
   await button(page, 'Create link').click()
   await button(page, 'Copy').click()
   await until('the link is on the clipboard', async () => (await clipboard()).startsWith(`${page.url()}#`) || await clipboard())
@@ -95,7 +100,12 @@ const requests = {
    */
   async begin (links) {
     await ana.text.goto(onLine(links.ana))
-    if (links.ana.includes('#join=')) await button(ana.text, 'Sign in').click()
+    if (links.ana.includes('#join=')) {
+      await button(ana.text, 'Sign in').click()
+      await ana.text.getByPlaceholder('Your name').fill('Ana')
+      await button(ana.text, 'Save name').click()
+      await ana.text.getByRole('banner').getByText('Ana').waitFor()
+    }
     await ana.text.getByRole('heading', { name: 'No documents yet' }).waitFor()
     list = ana.text.url()
     const toText = await makeAndShare(ana.text, 'New document')
@@ -188,6 +198,7 @@ const requests = {
     await choose(gus, 'Document options', 'Delete')
     await button(gus, 'Delete').click()
     await gus.waitForURL(list)
+    await page.getByText('“plans/2027/été” is in the trash').waitFor()
     for (const [open, target] of [[ana.sheet, cell(gus, 'A1')], [ana.text, editor(gus)]]) {
       await gus.goto(open.url())
       await saved(gus)
@@ -201,7 +212,7 @@ const requests = {
   /** Ana reverts Gus's text edits, restores the rest, and removes him. */
   async ownerMends (wanted) {
     await choose(ana.text, 'Document options', 'Version history')
-    await ana.text.locator('.changes del[title=Gus]').waitFor()
+    await ana.text.locator('.changes del[title=Gus]').first().waitFor()
     await look(ana.text, 'text-history')
     await button(ana.text, 'Gus · Revert…').click()
     await button(ana.text, 'Revert').click()

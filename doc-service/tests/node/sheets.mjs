@@ -30,6 +30,10 @@ const requests = {
     await bothShow('B1', '84')
     await bothShow('B2', 'Ben')
     await ben.locator('.grid-other', { hasText: 'Ana' }).waitFor({ state: 'attached' })
+    await until('hovering shows the name', async () => {
+      await cell(ben, 'A4').hover()
+      return await ben.locator('.grid-other.is-hovered').count() === 1
+    })
     await Promise.all([saved(ana), saved(ben)])
   },
 

@@ -107,7 +107,7 @@ const requests = {
       await keys('<Control+End> more')
     })
     await reads('one two\n日本! more')
-    await button('Split').click()
+    await button('Edit').click()
     await keys('?')
     await reads('one two\n日本! more?')
   },

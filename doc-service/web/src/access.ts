@@ -1,14 +1,14 @@
 // The current user's permissions.
 
 import { RequestError, request } from './api'
-import type { Access, Role } from './generated/http'
+import type { Access, AccessRole } from './generated/http'
 import { isOnlyInTab, storeToken, tokensFor, useToken } from './tokens'
 
 /** Without access control, everyone has full access. */
 const EVERYTHING: Access = { role: 'admin', name: null, expires: null, links: false }
 
 /** Roles, least privileged first. */
-const ROLES: Role[] = ['read', 'comment', 'write', 'admin']
+const ROLES: AccessRole[] = ['read', 'comment', 'write', 'admin']
 
 /** Documents whose new token was compared with older ones. Once per page load is enough. */
 const compared = new Set<string>()
@@ -41,7 +41,7 @@ export async function access(document = ''): Promise<Access> {
  * Persists a new token for later visits. It stays tab-local if the user would otherwise lose their list
  * access or a higher role on the document.
  */
-async function storeBestToken(document: string, token: string, role: Role, others: string[]): Promise<void> {
+async function storeBestToken(document: string, token: string, role: AccessRole, others: string[]): Promise<void> {
   for (const other of others) {
     try {
       const known = await fetchAccess(document, other)

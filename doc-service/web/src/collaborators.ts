@@ -2,7 +2,7 @@
 
 import type { Awareness } from 'y-protocols/awareness'
 import { PALETTE } from './generated/constants'
-import { createUser, type User } from './user'
+import { createUser, type User, userKey } from './user'
 
 /** Another client that has the document open. */
 export interface Peer {
@@ -25,15 +25,15 @@ export function allUsers(awareness: Awareness): { self: User; peers: Peer[] } {
     .filter(([client, state]) => client === awareness.clientID || state.user !== undefined)
     .map(([client, state]) => {
       const user = (state.user ?? {}) as Record<string, unknown>
-      return { client, state, person: createUser(user.name, user.color) }
+      const [id, device] = [user.id, user.device].map(field => (typeof field === 'string' ? field : undefined))
+      return { client, state, person: { ...createUser(user.name, user.color), id, device } }
     })
     .sort((one, other) => one.client - other.client)
   const said = new Set(all.map(({ person }) => person.color))
   const given = new Map<string, string>()
   const taken = new Set<string>()
   for (const peer of all) {
-    // A user's clients share the same name and color.
-    const key = `${peer.person.color} ${peer.person.name}`
+    const key = userKey(peer.person)
     const color = given.get(key) ?? freeColor(peer.person.color, taken, said)
     taken.add(color)
     given.set(key, color)
@@ -45,8 +45,8 @@ export function allUsers(awareness: Awareness): { self: User; peers: Peer[] } {
 
 /** Returns the collaborators for the header, deduplicated, current user first. */
 export function uniqueUsers(self: User, peers: Peer[]): User[] {
-  const people = new Map([self, ...peers.map(peer => peer.person)].map(one => [`${one.color} ${one.name}`, one]))
-  return [...people.values()]
+  const people = new Map([self, ...peers.map(peer => peer.person)].map(user => [userKey(user), user]))
+  return [...people.set(userKey(self), self).values()]
 }
 
 function freeColor(wanted: string, taken: Set<string>, said: Set<string>): string {

@@ -3,7 +3,7 @@
 import { documentPath, LIST_PATH, pagePath } from './address'
 import { type DocumentInfo, requestFile, upload } from './api'
 import { DELIMITED_EXTENSIONS, ENCODINGS, FILE_BYTES_MAX, IMPORT_EXTENSIONS, WORKBOOK_EXTENSIONS } from './generated/constants'
-import type { Format, ImportedDocument, Losses, Preview, TextForm } from './generated/http'
+import type { CsvDialect, Format, ImportedDocument, Losses, Preview } from './generated/http'
 import { messages } from './messages'
 import { openDialog } from './ui/dialog'
 import { fill, h, notify } from './ui/dom'
@@ -57,7 +57,7 @@ async function createDocuments(name: string, file: Blob, shownName = name): Prom
 }
 
 /** Imports a file and opens the document, first showing the user what is lost. */
-async function create(file: File, form: Partial<TextForm>): Promise<void> {
+async function create(file: File, form: Partial<CsvDialect>): Promise<void> {
   const query = new URLSearchParams({ title: file.name.replace(/\.\w+$/, ''), locale: locale(), ...form })
   const { id, not_kept: losses } = await upload<ImportedDocument>(`/files?${query.toString()}`, file)
   const show = async (): Promise<void> => location.assign(pagePath(id))
@@ -67,7 +67,7 @@ async function create(file: File, form: Partial<TextForm>): Promise<void> {
 
 /** Previews the first rows of a text file and lets the user adjust the import options. */
 async function openText(file: File): Promise<void> {
-  const fetchPreview = async (form: Partial<TextForm>): Promise<Preview> => {
+  const fetchPreview = async (form: Partial<CsvDialect>): Promise<Preview> => {
     const query = new URLSearchParams({ preview: 'true', locale: locale(), ...form })
     // A prefix is enough. It is longer than the service reads, so the service finds a line ending.
     return await upload<Preview>(`/files?${query.toString()}`, file.slice(0, 200_000))
@@ -109,7 +109,7 @@ async function openText(file: File): Promise<void> {
     ['.', decimals.point],
     [',', decimals.comma],
   ])
-  const form = (): TextForm => ({ encoding: encoding.value, separator: separator.value, decimal: decimal.value })
+  const form = (): CsvDialect => ({ encoding: encoding.value, separator: separator.value, decimal: decimal.value })
   const refresh = async (): Promise<void> => {
     try {
       show(await fetchPreview(form()))

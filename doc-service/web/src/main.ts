@@ -13,6 +13,7 @@
 // - `messages/`: all user-visible text. Its translations are in `po/`.
 
 import { documentAt } from './address'
+import { onShortcutsKey } from './document/keyboard'
 import { showDocument } from './document/page'
 import { showList } from './list/page'
 import './style/index.css'
@@ -22,6 +23,7 @@ import { acceptInvitation, showInvitation } from './team/account'
 import { consumeUrlToken } from './tokens'
 
 document.documentElement.lang = locale
+addEventListener('keydown', onShortcutsKey, true)
 consumeUrlToken()
 const id = documentAt(location.pathname)
 const invitation = acceptInvitation()

@@ -1,15 +1,15 @@
 // The session: the current user, their permissions on the document, and its displayed status.
 
-import type { Access, Role } from './generated/http'
+import type { Access, AccessRole } from './generated/http'
 import { messages } from './messages'
-import { createUser, ownName, saveOwnName, type User } from './user'
 import { protocolsFor, tokenFor } from './tokens'
+import { createUser, deviceId, ownName, saveOwnName, type User } from './user'
 
 /** Returns true if a role can edit documents. */
-export const roleCanWrite = (role: Role): boolean => role === 'write' || role === 'admin'
+export const roleCanWrite = (role: AccessRole): boolean => role === 'write' || role === 'admin'
 
 /** Returns the notice for a user without write access. */
-export const readOnlyMessage = (role: Role): string => (role === 'comment' ? messages.onlyComment : messages.onlyRead)
+export const readOnlyMessage = (role: AccessRole): string => (role === 'comment' ? messages.onlyComment : messages.onlyRead)
 
 /** The status of an open document, displayed by `document/status.ts`. */
 export interface Status {
@@ -35,11 +35,14 @@ export interface Status {
 export interface Session {
   /** WebSocket subprotocols. They carry the token, keeping it out of URLs and logs. */
   readonly protocols: string[]
-  readonly role: Role
+  readonly role: AccessRole
   readonly canWrite: boolean
   /** The user's name. It can change while the document is open. */
   readonly name: string
   readonly color: string
+  /** The account and the browser: see `User`. */
+  readonly id: string | undefined
+  readonly device: string
   /** True if the name comes from the token and cannot be changed. */
   readonly hasFixedName: boolean
   /** Reports a document status change to the page. */
@@ -65,6 +68,8 @@ export function session(document: string, access: Access, report: Session['repor
     get color() {
       return self.color
     },
+    id: access.user ?? undefined,
+    device: deviceId(),
     hasFixedName: access.name !== null,
     report,
     onUserChange(listener) {

@@ -2,6 +2,7 @@
 
 import { NAME_CHARS_MAX, PALETTE } from './generated/constants'
 import { messages } from './messages'
+import { randomId } from './random'
 import { getStored, setStored } from './storage'
 
 /** A user as shown to collaborators. */
@@ -9,9 +10,14 @@ export interface User {
   name: string
   /** `#rrggbb`, dark enough for white text. */
   color: string
+  /** The account, as identified by the user's token. */
+  id?: string | undefined
+  /** A random id for the browser or computer. It distinguishes guests who have the same name. */
+  device?: string | undefined
 }
 
 const STORE = 'name'
+const DEVICE = 'device'
 
 /** Creates a user with a displayable name. Without a valid color, one is derived from the name. */
 export function createUser(name: unknown, color?: unknown): User {
@@ -32,15 +38,22 @@ export function initials({ name }: User): string {
     .toUpperCase()
 }
 
-/** Returns the user's chosen name, or a distinct guest name. */
-export function ownName(): string {
-  let name = getStored(STORE)
-  if (name === null) {
-    name = messages.guest(10 + (crypto.getRandomValues(new Uint8Array(1))[0]! % 90))
-    saveOwnName(name)
-  }
-  return name
+/** Returns a key that is the same in all of a user's tabs and windows. */
+export const userKey = ({ id, device, color, name }: User): string =>
+  id === undefined ? `guest ${device ?? color} ${name}` : `account ${id}`
+
+/** Returns this browser's random id. */
+export function deviceId(): string {
+  const id = getStored(DEVICE) ?? randomId()
+  setStored(DEVICE, id)
+  return id
 }
+
+/** Returns true if the user has entered a name in this browser. */
+export const hasOwnName = (): boolean => getStored(STORE) !== null
+
+/** Returns the user's chosen name, or a guest name. */
+export const ownName = (): string => getStored(STORE) ?? messages.guest(10 + (Number(deviceId().slice(-6)) % 90))
 
 /** Saves the name for later visits. */
 export function saveOwnName(name: string): void {

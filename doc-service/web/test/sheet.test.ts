@@ -9,6 +9,7 @@ import { Axis } from '../src/sheet/grid/axis'
 import { fitNumber } from '../src/sheet/grid/cell'
 import { moveSelection, TabRun } from '../src/sheet/grid/keys'
 import { type Merge, Merges } from '../src/sheet/grid/merges'
+import { anchorLines } from '../src/sheet/grid/viewport'
 import { Model } from '../src/sheet/model'
 import { cellName, columnName, parseCellName, rangeName } from '../src/sheet/names'
 import { rows } from './cases'
@@ -118,3 +119,13 @@ for (const row of rows(navigation)) {
     assert.equal(`${cellName(model.selection.active)} ${cellName([top, left])}:${cellName([bottom, right])}`, expected)
   })
 }
+
+test('the viewport follows rows inserted above it, but not rows inserted inside it or sorted', () => {
+  const shiftAfter = (...ids: string[]): number => {
+    const model = createModel()
+    const shift = anchorLines(model, 'rows', 9, 10)
+    model.applyUpdate({ view: { ...model.view, rows: ids } })
+    return shift() / model.rows.size(0)
+  }
+  assert.deepEqual([shiftAfter('r7', 'r8', 'r9', 'r10'), shiftAfter('r9', 'new', 'r10'), shiftAfter('r10', 'r9')], [2, 0, 0])
+})

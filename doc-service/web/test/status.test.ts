@@ -8,6 +8,7 @@ import timeline from '../../../desktop-client/src/session/saving.tsv'
 import counts from '../../../desktop-client/src/text/statistics.tsv'
 import { SaveTracker } from '../src/document/saving'
 import { summary } from '../src/text/count'
+import { proseParser } from '../src/text/markdown'
 import { rows } from './cases'
 
 test('the save status follows the shared timeline', () => {
@@ -21,4 +22,7 @@ test('the save status follows the shared timeline', () => {
 })
 
 for (const [text, expected] of rows(counts))
-  test(`word count: ${text}`, () => assert.equal(summary(Text.of(JSON.parse(text).split('\n'))), expected))
+  test(`word count: ${text}`, () => {
+    const source: string = JSON.parse(text)
+    assert.equal(summary(Text.of(source.split('\n')), proseParser.parse(source)), expected)
+  })

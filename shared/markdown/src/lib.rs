@@ -10,7 +10,7 @@
 //! - `edit`: commands and their changes. The rules are in `inline`, `formats`, `lists` and `tables`.
 //! - `repair`: cleans up colliding markup and concurrently edited tables.
 //! - `embeds`: content embedded with `![words](address)`. `pictures`: the images a document can contain.
-//! - `outline`: a document's headings.
+//! - `outline`: a document's headings. `plain`: its text without markup.
 //! - `lines`: lines and their leading markers.
 //!
 //! # Examples
@@ -31,6 +31,7 @@ mod inline;
 mod lines;
 mod lists;
 mod outline;
+mod plain;
 mod repair;
 mod spans;
 mod tables;
@@ -40,6 +41,7 @@ pub use edit::{MarkdownCommand, MarkdownEdit, Selection, Splice};
 pub use embeds::Embed;
 pub use images::{DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX};
 pub use outline::{Heading, outline};
+pub use plain::plain_text;
 pub use repair::{Cause, TableRepairState, repair};
 pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};
 pub use tables::{Align, caret_in_cell, fit_to_table, follow_cell};

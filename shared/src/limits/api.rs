@@ -1,4 +1,4 @@
-//! API request limits: `docs/API.md`.
+//! API request limits: `docs/building/http-api.md`.
 
 /// Maximum JSON request size, in bytes.
 pub const PROGRAM_JSON_BYTES_MAX: usize = 8 * 1024 * 1024;

@@ -1,4 +1,4 @@
-//! Limits for using the node as a cache: `docs/CACHE.md`.
+//! Limits for using the node as a cache: `docs/building/cache.md`.
 
 /// Maximum HTTP connections per node. Each may hold a value, and `maxclients` counts only active requests.
 pub const NODE_HTTP_CONNECTIONS_MAX: usize = 1_024;

@@ -1,4 +1,4 @@
-//! Limits for version history and the trash: `docs/VERSIONS.md`.
+//! Limits for version history and the trash: `docs/using/history.md`.
 
 /// Bytes of a document's edits batched in the cluster before upload to the object store.
 pub const HISTORY_BATCH_BYTES: usize = 256 * 1024;

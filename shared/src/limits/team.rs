@@ -1,4 +1,4 @@
-//! Limits for members, the audit log and document search: `docs/MEMBERS.md`.
+//! Limits for members, the audit log and document search: `docs/using/sharing.md`.
 
 /// Maximum members per service, including API clients and removed members.
 pub const MEMBERS_MAX: usize = 5_000;

@@ -11,16 +11,16 @@ use crate::{lease, primary};
 /// All invariants, by name.
 pub fn all() -> Vec<Property<Config>> {
     vec![
-        Property::always("one primary an epoch", one_primary_per_epoch),
-        Property::always("one vote an epoch", one_vote_per_epoch),
-        Property::always("epochs never go back", epochs_never_decrease),
-        Property::always("a primary has what was saved", primary_has_all_saved_writes),
-        Property::always("saved once at a position", one_saved_write_per_position),
+        Property::always("one primary per epoch", one_primary_per_epoch),
+        Property::always("one vote per epoch", one_vote_per_epoch),
+        Property::always("epochs never decrease", epochs_never_decrease),
+        Property::always("a primary has all saved writes", primary_has_all_saved_writes),
+        Property::always("one saved write per position", one_saved_write_per_position),
         Property::always("in-sync logs agree", in_sync_logs_agree),
-        Property::always("saved is never cut", saved_writes_are_never_truncated),
-        Property::always("one write an epoch and position", one_write_per_epoch_and_position),
+        Property::always("saved writes are never truncated", saved_writes_are_never_truncated),
+        Property::always("one write per epoch and position", one_write_per_epoch_and_position),
         Property::always("a QUORUM read misses nothing", quorum_read_is_never_stale),
-        Property::always("only the newest answers alone", only_newest_primary_serves_alone),
+        Property::always("only the newest primary serves alone", only_newest_primary_serves_alone),
     ]
 }
 

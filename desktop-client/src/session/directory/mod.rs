@@ -167,6 +167,30 @@ impl Directory {
         }
     }
 
+    /// Returns a document's kind, creating the document if it is missing.
+    ///
+    /// # Errors
+    ///
+    /// The document is in the trash, where reusing its id would prevent restoring it. See also
+    /// [`Directory::create`].
+    pub async fn find_or_create(
+        &self,
+        id: &DocumentId,
+        kind: DocumentKind,
+    ) -> Result<DocumentKind, DirectoryError> {
+        if let Directory::Service(service) = self {
+            let trash = format!("/trash/{}", super::url::path_segment(id.as_str()));
+            match service.kind(id).await {
+                Ok(None) if service.call(Method::GET, &trash, Body::Empty).await.is_ok() => {
+                    return Err(DirectoryError::Barred(tr("This document was deleted.").to_owned()));
+                }
+                Err(DirectoryError::Unreachable) => return Err(DirectoryError::Unreachable),
+                _ => {}
+            }
+        }
+        Ok(self.create(Some(id.clone()), kind, id.as_str()).await?.1)
+    }
+
     /// A document's kind, or `None` if it does not exist.
     ///
     /// # Errors

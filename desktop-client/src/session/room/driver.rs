@@ -28,6 +28,8 @@ use crate::session::mailbox::{Mailbox, OpeningId};
 use crate::session::notice::UserNotice;
 use crate::session::server::ServerAddress;
 
+mod leaving;
+
 /// Maximum interval between room ticks.
 const TICK: Duration = Duration::from_secs(1);
 
@@ -43,6 +45,10 @@ pub enum RoomCommand {
     Presence(&'static str, Value),
     /// Clears the document's other roots.
     RemoveOtherRoots,
+    /// The user switched to another document. The room disconnects once everything is saved.
+    Hide,
+    /// The user returned to the page.
+    Show,
     /// The page was closed. The room stays open until everything is saved.
     Drain,
     /// The window deleted the document.
@@ -122,7 +128,10 @@ pub struct Driver {
     copy_at: Option<Instant>,
     /// True if remote edits are no longer written to the copy.
     is_copy_final: bool,
-    draining: bool,
+    /// True while the user is not viewing the document.
+    is_hidden: bool,
+    /// False once the user can no longer return to the page.
+    has_page: bool,
     gone: bool,
     refused: Option<String>,
 }
@@ -159,7 +168,8 @@ impl Driver {
         room.set_journaled(journal.is_some());
         let now = Instant::now();
         Driver {
-            draining: false,
+            is_hidden: false,
+            has_page: true,
             opening,
             context,
             room,
@@ -191,7 +201,7 @@ impl Driver {
             // Without write permission, edits stay in the journal.
             let has_sent =
                 self.room.pending().is_empty() || self.connection.is_some() && !self.room.can_write();
-            if self.gone || self.draining && has_sent {
+            if self.gone || self.is_hidden && has_sent && self.suspend().await.is_break() {
                 break;
             }
         }
@@ -247,21 +257,13 @@ impl Driver {
                     self.edit(update);
                 }
             }
+            RoomCommand::Hide => self.hide(),
+            RoomCommand::Show => self.show(),
             RoomCommand::Drain => self.drain(),
             RoomCommand::Deleted => self.on_deleted(),
             RoomCommand::Stop => return ControlFlow::Break(()),
         }
         ControlFlow::Continue(())
-    }
-
-    /// Continues without a page. The copy stays as the user left it, so the next page receives later remote
-    /// edits as new updates and can repair markup that collided with offline edits.
-    fn drain(&mut self) {
-        self.draining = true;
-        self.is_copy_final = self.room.is_ready();
-        if self.is_copy_final && self.copy_at.take().is_some() {
-            self.write_copy();
-        }
     }
 
     fn edit(&mut self, update: Bytes) {
@@ -378,7 +380,8 @@ impl Driver {
             };
             self.notify_once(words.clone(), words);
         }
-        if self.draining {
+        if self.is_hidden {
+            self.close_page(tr("This document was deleted."));
             self.gone = true;
             return;
         }
@@ -489,24 +492,6 @@ impl Driver {
             .mailbox
             .post_document(self.opening.id, |news| news.closed = Some(UserNotice::new(words)));
     }
-
-    async fn leave(mut self) {
-        let farewell = self.room.leave_message(self.now_ms());
-        if let Some(to_server) = self.to_server.take() {
-            let _ = to_server.try_send(farewell);
-        }
-        if let Some(connection) = self.connection.take() {
-            connection.close().await;
-        }
-        if self.copy_at.is_some() {
-            self.write_copy();
-        }
-        if let Some(journal) = self.journal.take()
-            && let Err(error) = journal.close()
-        {
-            tracing::error!(%error, "failed to close the journal");
-        }
-    }
 }
 
 /// Creates the document if requested, and connects it.
@@ -525,9 +510,8 @@ async fn try_connect(
         }
     }
     if make {
-        let made = directory.create(Some(document.clone()), kind, document.as_str()).await;
-        match made {
-            Ok((_, found)) if found != kind => return Err(ConnectionError::OtherKind(found)),
+        match directory.find_or_create(&document, kind).await {
+            Ok(found) if found != kind => return Err(ConnectionError::OtherKind(found)),
             Ok(_) => {}
             Err(DirectoryError::Unreachable | DirectoryError::Unavailable(_)) => {
                 return Err(ConnectionError::Unreachable("the server is not responding".into()));

@@ -6,40 +6,74 @@ use gtk::prelude::*;
 use gtk::{gdk, gio, glib};
 use relm4::gtk;
 use rustidocs_editor::Operation;
-use rustidocs_sheet::Axis;
+use rustidocs_sheet::{Axis, StyleChange};
 
-use super::Binding;
 use super::data::{outline, tables};
+use super::{Binding, BindingEvent};
 use crate::i18n::tr;
 use crate::sheet::grid::GridPart;
+use crate::sheet::tools::ToolEvent;
+use crate::ui::{controls, dialogs};
 
 /// Name of the action group in the grid.
 const GROUP: &str = "sheet";
+
+/// A menu item's handler.
+pub(crate) type ActionFn = fn(&Rc<Binding>);
+
+const ACTIONS: &[(&str, ActionFn)] = &[
+    ("cut", |binding| binding.copy(true)),
+    ("copy", |binding| binding.copy(false)),
+    ("paste", |binding| binding.paste()),
+    ("clear", |binding| binding.run_on_all(|range| Operation::Clear { range })),
+    ("chart", |binding| binding.insert_chart()),
+    ("goToChart", |binding| binding.focus_first_chart()),
+    ("insertRows", |binding| binding.insert(Axis::Row)),
+    ("insertCols", |binding| binding.insert(Axis::Col)),
+    ("deleteRows", |binding| binding.delete(Axis::Row)),
+    ("deleteCols", |binding| binding.delete(Axis::Col)),
+    ("hideRows", |binding| binding.hide(Axis::Row, true)),
+    ("hideCols", |binding| binding.hide(Axis::Col, true)),
+    ("showRows", |binding| binding.hide(Axis::Row, false)),
+    ("showCols", |binding| binding.hide(Axis::Col, false)),
+    ("comment", |binding| _ = binding.parts.grid.activate_action("win.comment", None)),
+    ("note", |binding| binding.open_note()),
+    ("deleteNotes", |binding| binding.run(Operation::DeleteNotes { range: binding.range_ref() })),
+    ("dropdown", |binding| binding.prompt_choices()),
+    ("openLink", |binding| binding.active_link().iter().for_each(|link| binding.follow_link(link))),
+    ("removeLink", |binding| binding.tool_event(ToolEvent::Format(StyleChange::Link(None)))),
+    ("names", |binding| binding.parts.bar.names().popup()),
+    ("width", Binding::prompt_width),
+];
+
+/// The handlers for all items, by id.
+fn handlers() -> impl Iterator<Item = (&'static str, ActionFn)> {
+    ACTIONS.iter().copied().chain(tables::ACTIONS).chain(outline::ACTIONS)
+}
 
 impl Binding {
     /// Opens the context menu for a part of the grid at this position.
     pub(super) fn open_menu(self: &Rc<Self>, part: GridPart, x: f64, y: f64) {
         let grid = &self.parts.grid;
         grid.insert_action_group(GROUP, Some(&self.actions()));
-        let model = model(part);
-        self.add_chart_items(&model, GROUP);
+        let model = controls::menu("cellMenu", GROUP, &|condition| self.holds(condition, part));
         let menu = gtk::PopoverMenu::from_model(Some(&model));
         menu.add_css_class("long-menu");
         menu.set_has_arrow(false);
-        menu.set_halign(gtk::Align::Start);
+        menu.set_halign(if x < f64::from(grid.width()) { gtk::Align::Start } else { gtk::Align::End });
         menu.set_pointing_to(Some(&gdk::Rectangle::new(x as i32, y as i32, 1, 1)));
         menu.set_parent(grid);
         menu.connect_closed(|menu| {
             let menu = menu.clone();
             // The action runs after the menu has closed.
-            glib::idle_add_local_once(move || menu.unparent());
+            glib::idle_add_local_once(move || controls::remove_popover(&menu));
         });
         menu.popup();
     }
 
     fn actions(self: &Rc<Self>) -> gio::SimpleActionGroup {
         let group = gio::SimpleActionGroup::new();
-        let add = |name: &str, act: fn(&Rc<Binding>)| {
+        for (name, act) in handlers() {
             let action = gio::SimpleAction::new(name, None);
             let binding = Rc::downgrade(self);
             action.connect_activate(move |_, _| {
@@ -48,28 +82,43 @@ impl Binding {
                 }
             });
             group.add_action(&action);
-        };
-        add("cut", |binding| binding.copy(true));
-        add("copy", |binding| binding.copy(false));
-        add("paste", |binding| binding.paste());
-        add("clear", |binding| binding.run_on_all(|range| Operation::Clear { range }));
-        add("insert-chart", |binding| binding.insert_chart());
-        add("go-to-chart", |binding| binding.focus_first_chart());
-        add("insert-rows", |binding| binding.insert(Axis::Row));
-        add("insert-cols", |binding| binding.insert(Axis::Col));
-        add("delete-rows", |binding| binding.delete(Axis::Row));
-        add("delete-cols", |binding| binding.delete(Axis::Col));
-        add("hide-rows", |binding| binding.hide(Axis::Row, true));
-        add("hide-cols", |binding| binding.hide(Axis::Col, true));
-        add("show-rows", |binding| binding.hide(Axis::Row, false));
-        add("show-cols", |binding| binding.hide(Axis::Col, false));
-        add("comment", |binding| _ = binding.parts.grid.activate_action("win.comment", None));
-        add("note", |binding| binding.open_note());
-        add("delete-notes", |binding| binding.run(Operation::DeleteNotes { range: binding.range_ref() }));
-        add("choices", |binding| binding.prompt_choices());
-        outline::ACTIONS.iter().for_each(|(name, _, act)| add(name, *act));
-        tables::ACTIONS.iter().for_each(|(name, _, act)| add(name, *act));
+        }
         group
+    }
+
+    /// Evaluates a condition from `controls.tsv`.
+    fn holds(&self, condition: &str, part: GridPart) -> bool {
+        let is_whole = |axis| self.parts.grid.read(|model| model.is_whole(axis));
+        let rows = is_whole(Axis::Row) || matches!(part, GridPart::Row(_) | GridPart::RowBorder(_));
+        let cols = is_whole(Axis::Col) || matches!(part, GridPart::Column(_) | GridPart::ColumnBorder(_));
+        match condition {
+            "edit" => self.editable.get(),
+            // The comments panel checks the permission.
+            "comment" => true,
+            "link" => self.active_link().is_some(),
+            "chart" => self.has_charts(),
+            "rows" => rows || !cols,
+            "cols" => cols || !rows,
+            "header" => rows || cols,
+            "cell" => !rows && !cols,
+            _ => false,
+        }
+    }
+
+    fn prompt_width(self: &Rc<Self>) {
+        let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
+        let width = self.parts.grid.read(|model| model.cols.size(model.selection.active.col));
+        let labels = [tr("Column width"), tr("Pixels"), tr("Pixels"), tr("_Apply")];
+        let (binding, answer) = (Rc::clone(self), dialogs::prompt(&window, labels, &width.to_string()));
+        relm4::spawn_local(async move {
+            let Some(text) = answer.await else { return };
+            if let Ok(pixels @ 20.0..=2_000.0) = text.trim().parse::<f64>() {
+                binding.run(Operation::Resize { range: binding.range_ref(), axis: Axis::Col, pixels });
+            } else {
+                let message = tr("Enter a width between 20 and 2,000 pixels.");
+                (binding.report)(BindingEvent::Message(message.into()));
+            }
+        });
     }
 
     pub(super) fn insert(self: &Rc<Self>, axis: Axis) {
@@ -86,40 +135,20 @@ impl Binding {
     }
 }
 
-fn model(part: GridPart) -> gio::Menu {
-    let menu = gio::Menu::new();
-    let section = |items: &[(&str, &str)]| {
-        let section = gio::Menu::new();
-        for (label, action) in items {
-            section.append(Some(label), Some(&format!("{GROUP}.{action}")));
-        }
-        menu.append_section(None, &section);
-    };
-    section(&[(tr("Cu_t"), "cut"), (tr("_Copy"), "copy"), (tr("_Paste"), "paste"), (tr("C_lear"), "clear")]);
-    let mut lines = Vec::new();
-    if !matches!(part, GridPart::Column(_) | GridPart::ColumnBorder(_)) {
-        lines.extend([(tr("Insert _rows above"), "insert-rows"), (tr("_Delete rows"), "delete-rows")]);
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    /// The ids of the items in a menu and its submenus.
+    fn items(id: &'static str) -> BTreeSet<&'static str> {
+        let children = controls::groups(id).concat();
+        if children.is_empty() { [id].into() } else { children.iter().flat_map(|it| items(it.id)).collect() }
     }
-    if !matches!(part, GridPart::Row(_) | GridPart::RowBorder(_)) {
-        lines.extend([(tr("Insert c_olumns left"), "insert-cols"), (tr("D_elete columns"), "delete-cols")]);
+
+    #[test]
+    fn handlers_match_the_menu_shared_with_the_web_app() {
+        assert_eq!(handlers().map(|(id, _)| id).collect::<BTreeSet<_>>(), items("cellMenu"));
     }
-    section(&lines);
-    section(&[
-        (tr("Co_mment…"), "comment"),
-        (tr("_Note…"), "note"),
-        (tr("Dele_te notes"), "delete-notes"),
-        (tr("Dropdown l_ist…"), "choices"),
-    ]);
-    match part {
-        GridPart::Row(_) | GridPart::RowBorder(_) => {
-            section(&[(tr("_Hide rows"), "hide-rows"), (tr("Unhide row_s"), "show-rows")])
-        }
-        GridPart::Column(_) | GridPart::ColumnBorder(_) => {
-            section(&[(tr("_Hide columns"), "hide-cols"), (tr("Unhide column_s"), "show-cols")]);
-        }
-        GridPart::Cell(_) | GridPart::Corner => {}
-    }
-    tables::add_menus(&menu, GROUP, part);
-    outline::add_menu(&menu, GROUP);
-    menu
 }

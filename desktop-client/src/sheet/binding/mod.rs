@@ -202,6 +202,7 @@ impl Binding {
         self.replica.borrow_mut().touch();
         self.is_opening.set(is_untouched);
         let selected = self.anchor_selection().filter(|_| !is_untouched);
+        let viewport = self.anchor_viewport().filter(|_| !is_untouched);
         self.run_job(
             move |document| apply(document, is_untouched, &updates),
             move |binding, applied| {
@@ -212,6 +213,9 @@ impl Binding {
                 match applied {
                     Ok(changes) => binding.show(&changes),
                     Err(BrokenReplica) => (binding.report)(BindingEvent::Failed),
+                }
+                if let Some(viewport) = viewport {
+                    binding.restore_viewport(viewport);
                 }
                 if let Some(selection) = followed {
                     binding.move_selection(selection);

@@ -12,6 +12,7 @@ use rustidocs_sheet::{EditError, SheetChange, StyleChange};
 
 use super::{Binding, BindingEvent};
 use crate::i18n::tr;
+use crate::sheet::grid::GridPart;
 use crate::sheet::tools::conditions::{self, RuleRequest};
 use crate::sheet::tools::{ToolEvent, custom_format};
 use crate::ui::dialogs;
@@ -70,11 +71,14 @@ impl Binding {
         }
     }
 
+    /// The active cell's link.
+    pub(super) fn active_link(&self) -> Option<String> {
+        self.with_sheet(|_, sheet| self.values.borrow().toolbar_state(sheet, self.selection().active).link)?
+    }
+
     fn prompt_link(self: &Rc<Self>) {
         let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
-        let link = self
-            .with_sheet(|_, sheet| self.values.borrow().toolbar_state(sheet, self.selection().active).link)
-            .flatten();
+        let link = self.active_link();
         let words = [
             tr("Link"),
             tr("Enter a URL, or # followed by a cell reference. Ctrl+click opens the link."),
@@ -156,6 +160,9 @@ impl Binding {
             ToolEvent::AskLink => self.prompt_link(),
             ToolEvent::Sheet(sheet, change) => {
                 self.run_then(&sheet, Operation::ChangeSheet { change }, |_| {})
+            }
+            ToolEvent::More => {
+                self.open_menu(GridPart::Cell(self.selection().active), self.parts.grid.width().into(), 0.0)
             }
             ToolEvent::Merge => self.merge(),
             ToolEvent::AskFormat => self.prompt_format(),

@@ -27,7 +27,7 @@ impl GridFrame<'_> {
         for range in self.merges(rows, cols) {
             let (x, y, width, height) = self.range_rect(range);
             let shown = model.cells.get(&Position { row: range.first_row, col: range.first_col });
-            let color = shown.and_then(|shown| shown.fill).unwrap_or(colors.base);
+            let color = shown.and_then(|shown| colors.fill(shown)).unwrap_or(colors.base);
             let line = if shown.is_some_and(|shown| shown.fill.is_some()) { 0.0 } else { 1.0 };
             fill(snapshot, &color, x, y, width - line, height - line);
             if let Some(shown) = shown {

@@ -155,7 +155,7 @@ pub(super) fn menu_part(grid: &Grid) -> GridPart {
 
 impl Model {
     /// Returns true if whole rows or columns are selected.
-    pub(super) fn is_whole(&self, axis: sheet::Axis) -> bool {
+    pub(in crate::sheet) fn is_whole(&self, axis: sheet::Axis) -> bool {
         let across = if axis == sheet::Axis::Row { self.selection.cols() } else { self.selection.rows() };
         let other = if axis == sheet::Axis::Row { &self.cols } else { &self.rows };
         *across.start() == 0 && across.end() + 1 == other.count()

@@ -15,7 +15,7 @@ use super::layouts::{LayoutCache, NATURAL, header};
 use super::model::{Align, DisplayCell, HEADER_HEIGHT, Model, Number, ROW_HEIGHT, VerticalAlign};
 use super::panes::Pane;
 use crate::sheet::selection::{Position, Selection};
-use crate::ui::contrast::{blend, ensure_contrast, text_color_on};
+use crate::ui::contrast::{blend, ensure_contrast, text_color_on, themed_fill};
 
 mod groups;
 mod overlays;
@@ -53,6 +53,11 @@ pub(super) struct Colors {
 }
 
 impl Colors {
+    /// A cell's fill in this theme.
+    pub(super) fn fill(&self, cell: &DisplayCell) -> Option<gdk::RGBA> {
+        cell.fill.map(|fill| themed_fill(&fill, &self.base))
+    }
+
     fn for_widget(widget: &gtk::Widget) -> Colors {
         let style = widget.style_context();
         let named = |name: &str, fallback: (f32, f32, f32)| {
@@ -123,7 +128,7 @@ impl GridFrame<'_> {
         if !self.model.hides_grid {
             self.draw_gridlines(snapshot, colors, rows, cols);
         }
-        self.draw_fills(snapshot, rows, cols);
+        self.draw_fills(snapshot, colors, rows, cols);
         self.draw_cell_texts(widget, snapshot, colors, rows, cols);
         self.draw_merged_cells(widget, snapshot, colors, rows, cols);
         self.draw_borders(snapshot, colors, rows, cols);
@@ -201,12 +206,18 @@ impl GridFrame<'_> {
         HEADER_HEIGHT + self.model.rows.offset(row) - self.scroll.1
     }
 
-    fn draw_fills(&self, snapshot: &gtk::Snapshot, rows: &Range<usize>, cols: &Range<usize>) {
+    fn draw_fills(
+        &self,
+        snapshot: &gtk::Snapshot,
+        colors: &Colors,
+        rows: &Range<usize>,
+        cols: &Range<usize>,
+    ) {
         for row in self.model.rows.unhidden(rows.clone()) {
             for col in cols.clone() {
                 let shown = self.model.cells.get(&Position { row, col });
                 let (x, width, height) = (self.x(col), self.model.cols.size(col), self.model.rows.size(row));
-                if let Some(color) = shown.and_then(|shown| shown.fill) {
+                if let Some(color) = shown.and_then(|shown| colors.fill(shown)) {
                     fill(snapshot, &color, x, self.y(row), width, height);
                 }
                 if let Some(shown) = shown {
@@ -429,7 +440,8 @@ impl GridFrame<'_> {
             outline(snapshot, &peer.color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
             // Draw the name only in its cell's pane. Another pane may show different rows there.
             let first = model.pane_start(peer.selection.top_left()).1;
-            if !peer.named || first != self.top {
+            let is_hovered = model.hovered.is_some_and(|at| peer.selection.contains(at));
+            if !(peer.named || is_hovered) || first != self.top {
                 continue;
             }
             let name = header(&peer.name, true);
@@ -501,15 +513,19 @@ impl GridFrame<'_> {
     }
 }
 
-/// A cell's text color. Explicit colors are kept, as in other apps. The dark theme is the only background
+/// A cell's text color. Explicit colors are kept, as in other apps. Only the dark theme has backgrounds
 /// that the author did not choose.
 pub(super) fn text_color(shown: &DisplayCell, colors: &Colors) -> gdk::RGBA {
     let chosen = shown.color.as_ref().or(shown.error.then_some(&colors.error));
     let is_light = text_color_on(&colors.base) == gdk::RGBA::BLACK;
-    match (chosen, &shown.fill) {
+    match (chosen, &colors.fill(shown)) {
         (None, None) => colors.text,
         (None, Some(fill)) => text_color_on(fill),
-        (Some(color), fill) if shown.color.is_some() && (fill.is_some() || is_light) => *color,
+        (Some(color), fill)
+            if shown.color.is_some() && (is_light || fill.is_some() && *fill == shown.fill) =>
+        {
+            *color
+        }
         (Some(color), fill) => ensure_contrast(color, fill.as_ref().unwrap_or(&colors.base)),
     }
 }

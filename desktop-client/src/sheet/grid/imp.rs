@@ -281,6 +281,13 @@ impl Grid {
         }
     }
 
+    pub(super) fn follow_shift(&self, axis: sheet::Axis, pixels: f64) {
+        let adjustment = if axis == sheet::Axis::Row { &self.vertical } else { &self.horizontal };
+        let Some(adjustment) = adjustment.borrow().clone().filter(|it| it.value() > 0.0) else { return };
+        adjustment.set_upper(adjustment.upper() + pixels.max(0.0));
+        adjustment.set_value(adjustment.value() + pixels);
+    }
+
     pub(super) fn cell_area(&self, at: Position) -> (f64, f64, f64, f64) {
         let model = self.model.borrow();
         let (x, y) = self.scroll();

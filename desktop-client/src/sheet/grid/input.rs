@@ -133,11 +133,12 @@ pub(super) fn attach(grid: &Grid) {
     grid.add_controller(motion);
 }
 
-/// Shows the note of the cell under the pointer.
+/// Shows the note and the collaborators' names for the cell under the pointer.
 fn hover(grid: &Grid, at: Option<Position>) {
     let hovered = grid.read(|model| {
-        let at = at.filter(|_| !model.notes.is_empty()).map(|at| model.merges.anchor_cell(at));
-        at.filter(|at| model.notes.contains_key(at))
+        let at = model.merges.anchor_cell(at?);
+        let has_peer = model.peers.iter().any(|peer| peer.selection.contains(at));
+        (has_peer || model.notes.contains_key(&at)).then_some(at)
     });
     if grid.read(|model| model.hovered != hovered) {
         grid.update(|model| model.hovered = hovered);

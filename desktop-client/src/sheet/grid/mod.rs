@@ -151,6 +151,11 @@ impl Grid {
         self.imp().reveal(at);
     }
 
+    /// Scrolls along with rows or columns that have shifted. A grid at the start of the sheet stays there.
+    pub fn follow_shift(&self, axis: rustidocs_sheet::Axis, pixels: f64) {
+        self.imp().follow_shift(axis, pixels);
+    }
+
     /// Selects cells and scrolls the moving corner into view.
     pub fn select(&self, selection: Selection) {
         self.imp().select(selection);

@@ -139,7 +139,7 @@ pub struct Model {
     pub notes: BTreeMap<Position, Rc<str>>,
     /// The cells with open comment threads.
     pub commented: BTreeSet<Position>,
-    /// The cell under the pointer, if it has a note.
+    /// The cell under the pointer, if it has a note or another user has selected it.
     pub hovered: Option<Position>,
     /// True if the active cell has a drop-down.
     pub choosable: bool,

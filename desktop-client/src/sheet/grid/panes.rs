@@ -26,7 +26,7 @@ pub(super) struct Pane {
 
 impl Model {
     /// The rows or the columns.
-    pub(super) fn axis(&self, axis: sheet::Axis) -> &Axis {
+    pub(crate) fn axis(&self, axis: sheet::Axis) -> &Axis {
         if axis == sheet::Axis::Row { &self.rows } else { &self.cols }
     }
 

@@ -9,12 +9,12 @@ use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::rules::{StoredRule, Test};
 use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 
-use super::icons::swatch;
 use super::menus::color;
 use super::toggle;
 use crate::i18n::tr;
 use crate::ui::accessible::{icon_button, named};
 use crate::ui::adaptive::ellipsize_dropdown;
+use crate::ui::icons::swatch;
 
 /// Colors per row. More would not fit in a narrow window.
 const COLORS_IN_ROW: i32 = 5;

@@ -8,17 +8,17 @@ use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::{Align, Border, BorderLine, VerticalAlign};
 use rustidocs_sheet::{BorderSides, StyleChange};
 
-use super::icons::{Icon, drawing_area, icon, paint, swatch};
 use super::{ToolEvent, Toolbar, toggle};
 use crate::i18n::tr;
 use crate::sheet::strokes::stroke;
 use crate::ui::accessible::named;
+use crate::ui::icons::{drawing_area, icon, paint, swatch};
 
 /// Colors per row.
 const COLORS_IN_ROW: i32 = 5;
 
 /// A number format's menu label.
-pub(super) fn name(choice: Choice) -> &'static str {
+fn name(choice: Choice) -> &'static str {
     match choice {
         Choice::General => tr("General"),
         Choice::Number => tr("Number"),
@@ -120,14 +120,14 @@ impl Toolbar {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
         let grid = gtk::Grid::new();
         let sides = [
-            (tr("All borders"), Icon::All, BorderSides::All),
-            (tr("Outer borders"), Icon::Outer, BorderSides::Outer),
-            (tr("Inner borders"), Icon::Inner, BorderSides::Inner),
-            (tr("Clear borders"), Icon::NoBorders, BorderSides::All),
-            (tr("Top border"), Icon::Top, BorderSides::Top),
-            (tr("Bottom border"), Icon::Bottom, BorderSides::Bottom),
-            (tr("Left border"), Icon::Left, BorderSides::Left),
-            (tr("Right border"), Icon::Right, BorderSides::Right),
+            (tr("All borders"), "borders", BorderSides::All),
+            (tr("Outer borders"), "outerBorder", BorderSides::Outer),
+            (tr("Inner borders"), "innerBorder", BorderSides::Inner),
+            (tr("Clear borders"), "noBorder", BorderSides::All),
+            (tr("Top border"), "topBorder", BorderSides::Top),
+            (tr("Bottom border"), "bottomBorder", BorderSides::Bottom),
+            (tr("Left border"), "leftBorder", BorderSides::Left),
+            (tr("Right border"), "rightBorder", BorderSides::Right),
         ];
         for (place, (name, sign, sides)) in (0..).zip(sides) {
             let button: gtk::Button = named(name);
@@ -135,7 +135,7 @@ impl Toolbar {
             button.set_child(Some(&icon(sign)));
             button.add_css_class("flat");
             self.connect(&button, move |parts| {
-                let line = (sign != Icon::NoBorders).then(|| parts.border.borrow().clone());
+                let line = (sign != "noBorder").then(|| parts.border.borrow().clone());
                 Some(ToolEvent::Format(StyleChange::Borders(sides, line)))
             });
             close_on_click(&button);
@@ -204,21 +204,21 @@ impl Toolbar {
         let grid = gtk::Grid::new();
         let shown = self.0.shown.borrow();
         let across = [
-            ("format-justify-left-symbolic", tr("Left"), Align::Left),
-            ("format-justify-center-symbolic", tr("Center (Ctrl+Shift+E)"), Align::Center),
-            ("format-justify-right-symbolic", tr("Right (Ctrl+Shift+R)"), Align::Right),
+            ("alignLeft", tr("Left"), Align::Left),
+            ("alignCenter", tr("Center (Ctrl+Shift+E)"), Align::Center),
+            ("alignRight", tr("Right (Ctrl+Shift+R)"), Align::Right),
         ];
         for (place, (sign, name, align)) in (0..).zip(across) {
             let button = toggle(name);
-            button.set_icon_name(sign);
+            button.set_child(Some(&icon(sign)));
             self.alignment_button(&grid, (place, 0), &button, shown.align == Some(align), |is_on| {
                 StyleChange::Align((!is_on).then_some(align))
             });
         }
         let down = [
-            (Icon::AtTop, tr("Top"), VerticalAlign::Top),
-            (Icon::InMiddle, tr("Middle"), VerticalAlign::Middle),
-            (Icon::AtBottom, tr("Bottom"), VerticalAlign::Bottom),
+            ("atTop", tr("Top"), VerticalAlign::Top),
+            ("inMiddle", tr("Middle"), VerticalAlign::Middle),
+            ("atBottom", tr("Bottom"), VerticalAlign::Bottom),
         ];
         for (place, (sign, name, vertical)) in (0..).zip(down) {
             let button = toggle(name);
@@ -227,13 +227,10 @@ impl Toolbar {
                 StyleChange::Vertical((!is_on).then_some(vertical))
             });
         }
-        let indents = [
-            ("format-indent-less-symbolic", tr("Decrease indent")),
-            ("format-indent-more-symbolic", tr("Increase indent")),
-        ];
+        let indents = [("lessIndent", tr("Decrease indent")), ("moreIndent", tr("Increase indent"))];
         for (place, (sign, name)) in (0..).zip(indents) {
             let button = toggle(name);
-            button.set_icon_name(sign);
+            button.set_child(Some(&icon(sign)));
             self.alignment_button(&grid, (place, 2), &button, false, |_| StyleChange::Indent(place == 1));
         }
         grid.upcast()

@@ -2,7 +2,6 @@
 //!
 //! # Layout
 //!
-//! - [`icons`]: icons missing from the desktop theme.
 //! - [`menus`]: the buttons' menus. [`custom_format`]: the custom number format dialog.
 //! - [`conditions`]: the conditional formatting dialog.
 
@@ -19,14 +18,13 @@ use rustidocs_sheet::style::{Align, Border, USUAL_SIZE};
 use rustidocs_sheet::{Locale, SheetChange, SheetId, StyleChange};
 
 use crate::i18n::tr;
-use crate::ui::accessible::{icon_button, menu_button, named};
+use crate::ui::accessible::named;
+use crate::ui::controls::{self, Control};
+use crate::ui::icons::{ColorIcon, icon};
 
 pub mod conditions;
 pub mod custom_format;
-pub(crate) mod icons;
 mod menus;
-
-use icons::{ColorIcon, Icon, icon};
 
 /// User actions on the toolbar.
 #[derive(Debug, Clone, PartialEq)]
@@ -53,6 +51,8 @@ pub enum ToolEvent {
     Table,
     /// Prompts for a link target.
     AskLink,
+    /// Opens the cell menu.
+    More,
     /// Changes a sheet setting.
     Sheet(SheetId, SheetChange),
 }
@@ -62,19 +62,16 @@ pub enum ToolEvent {
 pub struct Toolbar(Rc<ToolbarInner>);
 
 type OnEvent = Box<dyn Fn(ToolEvent)>;
-type IsOn = fn(&ToolbarState) -> bool;
+type Settings = Box<dyn Fn() -> Vec<(String, ToolEvent)>>;
 
 struct ToolbarInner {
-    root: gtk::ScrolledWindow,
-    data_row: gtk::ScrolledWindow,
-    number: gtk::MenuButton,
-    size: gtk::MenuButton,
-    settings: gtk::MenuButton,
-    currency: gtk::Button,
-    fewer: gtk::Button,
-    more: gtk::Button,
-    /// Buttons that are pressed while the active cell has a style.
-    toggles: Vec<(gtk::ToggleButton, IsOn)>,
+    root: gtk::Box,
+    formula_buttons: gtk::Box,
+    size: gtk::Label,
+    currency: gtk::Label,
+    /// The buttons without a menu, with their ids.
+    buttons: RefCell<Vec<(&'static str, gtk::Button)>>,
+    settings: RefCell<Settings>,
     letters: ColorIcon,
     fill: ColorIcon,
     /// The state that the buttons show.
@@ -124,173 +121,86 @@ impl Default for Toolbar {
 impl Toolbar {
     /// A toolbar for an empty cell.
     pub fn new() -> Toolbar {
-        let row = gtk::Box::builder().css_classes(["toolbar", "sheet-tools"]).build();
-        let group = |widgets: &[&gtk::Widget]| {
-            if row.first_child().is_some() {
-                row.append(&gtk::Separator::new(gtk::Orientation::Vertical));
-            }
-            widgets.iter().for_each(|widget| row.append(*widget));
-        };
-        let number = menu_button(tr("Number format"));
-        number.set_label(tr("General"));
-        let [currency, percent, fewer, more] = [
-            ("$", tr("Currency (Ctrl+Shift+4)")),
-            ("%", tr("Percent (Ctrl+Shift+5)")),
-            (".0", tr("Decrease decimal places")),
-            (".00", tr("Increase decimal places")),
-        ]
-        .map(|(label, name)| {
-            let button: gtk::Button = named(name);
-            button.set_label(label);
-            button.set_focus_on_click(false);
-            button.set_tooltip_text(Some(name));
-            button
-        });
-        group(&[number.upcast_ref(), currency.upcast_ref(), percent.upcast_ref()]);
-        row.append(&fewer);
-        row.append(&more);
-
-        let fonts: [(&str, &str, FontStyle, IsOn); 4] = [
-            ("format-text-bold-symbolic", tr("Bold (Ctrl+B)"), FontStyle::Bold, |tools| tools.bold),
-            ("format-text-italic-symbolic", tr("Italic (Ctrl+I)"), FontStyle::Italic, |tools| tools.italic),
-            ("format-text-underline-symbolic", tr("Underline (Ctrl+U)"), FontStyle::Underline, |tools| {
-                tools.underline
-            }),
-            ("format-text-strikethrough-symbolic", tr("Strikethrough"), FontStyle::Strike, |tools| {
-                tools.strike
-            }),
-        ];
-        let fonts = fonts.map(|(icon, name, font, is_on)| {
-            let button = toggle(name);
-            button.set_icon_name(icon);
-            (button, is_on, ToolEvent::Toggle(font))
-        });
-        group(&fonts.each_ref().map(|(button, ..)| button.upcast_ref::<gtk::Widget>()));
-
-        let size = menu_button(tr("Font and size"));
-        size.set_label("11");
-        row.append(&size);
-
-        let (letters, fill) = (ColorIcon::new(Icon::Letters), ColorIcon::new(Icon::Fill));
-        let [color_button, fill_button, borders, position] =
-            [tr("Text color"), tr("Fill color"), tr("Borders"), tr("Alignment")].map(menu_button);
-        color_button.set_child(Some(letters.widget()));
-        fill_button.set_child(Some(fill.widget()));
-        borders.set_child(Some(&icon(Icon::All)));
-        position.set_icon_name("format-justify-left-symbolic");
-        group(&[color_button.upcast_ref(), fill_button.upcast_ref(), borders.upcast_ref()]);
-
-        let (wrap, merge) = (toggle(tr("Wrap text")), toggle(tr("Merge cells")));
-        wrap.set_child(Some(&icon(Icon::Wrap)));
-        merge.set_child(Some(&icon(Icon::Merge)));
-        group(&[position.upcast_ref(), wrap.upcast_ref(), merge.upcast_ref()]);
-        let clear = icon_button("edit-clear-symbolic", tr("Clear formatting (Ctrl+\\)"));
-        row.append(&clear);
-        let conditions: gtk::Button = named(tr("Conditional formatting"));
-        conditions.set_tooltip_text(Some(tr("Conditional formatting")));
-        conditions.set_focus_on_click(false);
-        conditions.set_child(Some(&icon(Icon::Conditions)));
-        row.append(&conditions);
-        let drawn = |sign, name| {
-            let button = icon_button("", name);
-            button.set_child(Some(&icon(sign)));
-            button
-        };
-        let data = [
-            (icon_button("view-sort-ascending-symbolic", tr("Sort A to Z")), ToolEvent::Sort(false)),
-            (icon_button("view-sort-descending-symbolic", tr("Sort Z to A")), ToolEvent::Sort(true)),
-            (drawn(Icon::Filter, tr("Toggle filter")), ToolEvent::Filter),
-            (drawn(Icon::Freeze, tr("Freeze or unfreeze panes")), ToolEvent::Freeze),
-            (drawn(Icon::Chart, tr("Insert chart")), ToolEvent::Chart),
-            (drawn(Icon::Table, tr("Convert to table")), ToolEvent::Table),
-            (icon_button("insert-link-symbolic", tr("Link (Ctrl+Shift+K)")), ToolEvent::AskLink),
-        ];
-        data.iter().for_each(|(button, _)| button.set_focus_on_click(false));
-        let second = gtk::Box::builder().css_classes(["toolbar", "sheet-tools"]).build();
-        data.iter().for_each(|(button, _)| second.append(button));
-        let settings = menu_button(tr("Sheet settings"));
-        settings.set_icon_name("emblem-system-symbolic");
-        second.append(&settings);
-
-        let [root, data_row] = [row, second].map(|row| {
-            // The theme gives a background to buttons without a plain icon, which makes them look pressed.
-            std::iter::successors(row.first_child(), WidgetExt::next_sibling)
-                .for_each(|it| it.add_css_class("flat"));
-            // In a narrow window, the row scrolls. The focused button is always visible.
-            gtk::ScrolledWindow::builder()
-                .child(&row)
-                .vscrollbar_policy(gtk::PolicyType::Never)
-                .hscrollbar_policy(gtk::PolicyType::External)
-                .css_classes(["tool-row"])
-                .build()
-        });
-        data_row.set_propagate_natural_width(true);
-        root.bind_property("sensitive", &data_row, "sensitive").build();
-        let [bold, italic, underline, strike] = fonts;
-        let mut toggles: Vec<(gtk::ToggleButton, IsOn)> =
-            vec![(wrap.clone(), |tools| tools.wrap), (merge.clone(), |tools| tools.merged)];
-        let mut clicks: Vec<(gtk::Button, ToolEvent)> = vec![
-            (merge.upcast(), ToolEvent::Merge),
-            (clear, ToolEvent::Format(StyleChange::Clear)),
-            (conditions, ToolEvent::Conditions),
-        ];
-        for (button, is_on, event) in [bold, italic, underline, strike] {
-            toggles.push((button.clone(), is_on));
-            clicks.push((button.upcast(), event));
-        }
         let toolbar = Toolbar(Rc::new(ToolbarInner {
-            root,
-            data_row,
-            number,
-            size,
-            settings,
-            currency,
-            fewer,
-            more,
-            toggles,
-            letters,
-            fill,
+            root: gtk::Box::builder()
+                .orientation(gtk::Orientation::Vertical)
+                .css_classes(["tool-bar"])
+                .build(),
+            formula_buttons: gtk::Box::default(),
+            size: gtk::Label::new(Some("11")),
+            currency: gtk::Label::new(Some("$")),
+            buttons: RefCell::default(),
+            settings: RefCell::new(Box::new(Vec::new)),
+            letters: ColorIcon::new("textColor"),
+            fill: ColorIcon::new("fillColor"),
             shown: RefCell::default(),
             locale: Cell::new(Locale::default()),
             border: RefCell::default(),
             on_event: RefCell::default(),
         }));
-        for (button, event) in clicks.into_iter().chain(data) {
-            toolbar.connect(&button, move |_| Some(event.clone()));
-        }
-        toolbar
-            .connect(&wrap, |parts| Some(ToolEvent::Format(StyleChange::Wrap(!parts.shown.borrow().wrap))));
-        let number = |choice: Choice| {
-            move |parts: &ToolbarInner| {
-                Some(ToolEvent::Format(StyleChange::Number(choice.code(&parts.locale.get()))))
-            }
+        let create = |control: Control| {
+            control
+                .window_button()
+                .or_else(|| toolbar.menu_button(control))
+                .or_else(|| toolbar.button(control))
         };
-        toolbar.connect(&toolbar.0.currency, number(Choice::Currency));
-        toolbar.connect(&percent, number(Choice::Percent));
-        let code = |code: Option<String>| code.map(|code| ToolEvent::Format(StyleChange::Number(Some(code))));
-        toolbar.connect(&toolbar.0.fewer, move |parts| code(parts.shown.borrow().fewer.clone()));
-        toolbar.connect(&toolbar.0.more, move |parts| code(parts.shown.borrow().more.clone()));
-        toolbar.menu(&toolbar.0.number, Toolbar::number_format_menu);
-        toolbar.menu(&color_button, |toolbar| {
-            toolbar.color_menu(tr("Default color"), |shade| shade.letters, StyleChange::Color)
-        });
-        toolbar.menu(&fill_button, |toolbar| {
-            toolbar.color_menu(tr("No color"), |shade| shade.fill, StyleChange::Fill)
-        });
-        toolbar.menu(&toolbar.0.size, Toolbar::font_menu);
-        toolbar.menu(&borders, Toolbar::border_menu);
-        toolbar.menu(&position, Toolbar::alignment_menu);
+        toolbar.0.root.append(&controls::toolbar("sheetToolbar", create));
+        let buttons = controls::toolbar("formulaBar", create);
+        buttons.set_hscrollbar_policy(gtk::PolicyType::Never);
+        toolbar.0.formula_buttons.append(&buttons);
         toolbar
+    }
+
+    fn button(&self, control: Control) -> Option<gtk::Widget> {
+        // A control without an event is not implemented.
+        self.0.event(control.id)?;
+        let button: gtk::Button = match is_pressed(control.id, &self.0.shown.borrow()) {
+            Some(_) => control.button::<gtk::ToggleButton>().upcast(),
+            None => control.button(),
+        };
+        if control.id == "currency" {
+            button.set_child(Some(&self.0.currency));
+        }
+        self.connect(&button, move |parts| parts.event(control.id));
+        self.0.buttons.borrow_mut().push((control.id, button.clone()));
+        Some(button.upcast())
+    }
+
+    fn menu_button(&self, control: Control) -> Option<gtk::Widget> {
+        let content: fn(&Toolbar) -> gtk::Widget = match control.id {
+            "numberFormat" => Toolbar::number_format_menu,
+            "font" => Toolbar::font_menu,
+            "textColor" => |it| it.color_menu(tr("Default color"), |shade| shade.letters, StyleChange::Color),
+            "fillColor" => |it| it.color_menu(tr("No color"), |shade| shade.fill, StyleChange::Fill),
+            "borders" => Toolbar::border_menu,
+            "alignLeft" => Toolbar::alignment_menu,
+            "settings" => |it| it.list(it.0.settings.borrow()()).upcast(),
+            _ => return None,
+        };
+        let button: gtk::MenuButton = control.button();
+        match control.id {
+            "textColor" => button.set_child(Some(self.0.letters.widget())),
+            "fillColor" => button.set_child(Some(self.0.fill.widget())),
+            "font" => {
+                let size = gtk::Box::default();
+                size.append(&self.0.size);
+                size.append(&icon("down"));
+                button.set_child(Some(&size));
+            }
+            _ => {}
+        }
+        self.menu(&button, content);
+        Some(button.upcast())
     }
 
     /// The widget.
-    pub fn widget(&self) -> &gtk::ScrolledWindow {
+    pub fn widget(&self) -> &gtk::Box {
         &self.0.root
     }
 
-    /// The buttons for sorting, filters, charts and so on, which do not fit in the first row.
-    pub fn data_row(&self) -> &gtk::ScrolledWindow {
-        &self.0.data_row
+    /// The buttons next to the formula bar, which viewers can use too.
+    pub fn formula_buttons(&self) -> &gtk::Box {
+        &self.0.formula_buttons
     }
 
     /// Calls `on_event` for every user action.
@@ -300,20 +210,22 @@ impl Toolbar {
 
     /// Builds the sheet settings menu from `entries` each time it opens.
     pub fn connect_settings(&self, entries: impl Fn() -> Vec<(String, ToolEvent)> + 'static) {
-        self.menu(&self.0.settings, move |toolbar| toolbar.list(entries()).upcast());
+        *self.0.settings.borrow_mut() = Box::new(entries);
     }
 
     /// Reflects the active cell's formatting.
     pub fn show(&self, tools: ToolbarState, locale: Locale) {
         let parts = &self.0;
-        for (button, is_on) in &parts.toggles {
-            button.set_active(is_on(&tools));
+        for (id, button) in parts.buttons.borrow().iter() {
+            match (*id, is_pressed(id, &tools)) {
+                ("fewerDecimals", _) => button.set_sensitive(tools.fewer.is_some()),
+                ("moreDecimals", _) => button.set_sensitive(tools.more.is_some()),
+                (_, Some(is_pressed)) => button.set_property("active", is_pressed),
+                _ => {}
+            }
         }
-        parts.number.set_label(tools.choice.map_or(tr("Custom"), menus::name));
         parts.size.set_label(&(f64::from(tools.size.unwrap_or(USUAL_SIZE)) / 2.0).to_string());
         parts.currency.set_label(locale.currency);
-        parts.fewer.set_sensitive(tools.fewer.is_some());
-        parts.more.set_sensitive(tools.more.is_some());
         let color = |text: &Option<String>| text.as_ref().and_then(|text| gdk::RGBA::parse(text).ok());
         parts.letters.show(color(&tools.color));
         parts.fill.show(color(&tools.fill));
@@ -353,6 +265,50 @@ impl Toolbar {
             }
         });
     }
+}
+
+impl ToolbarInner {
+    /// The event that clicking a button would report now.
+    fn event(&self, id: &str) -> Option<ToolEvent> {
+        let shown = self.shown.borrow();
+        let number = |code| ToolEvent::Format(StyleChange::Number(code));
+        Some(match id {
+            "currency" => number(Choice::Currency.code(&self.locale.get())),
+            "percent" => number(Choice::Percent.code(&self.locale.get())),
+            "fewerDecimals" => number(shown.fewer.clone()),
+            "moreDecimals" => number(shown.more.clone()),
+            "bold" => ToolEvent::Toggle(FontStyle::Bold),
+            "italic" => ToolEvent::Toggle(FontStyle::Italic),
+            "underline" => ToolEvent::Toggle(FontStyle::Underline),
+            "strike" => ToolEvent::Toggle(FontStyle::Strike),
+            "wrap" => ToolEvent::Format(StyleChange::Wrap(!shown.wrap)),
+            "eraser" => ToolEvent::Format(StyleChange::Clear),
+            "link" => ToolEvent::AskLink,
+            "sortUp" => ToolEvent::Sort(false),
+            "sortDown" => ToolEvent::Sort(true),
+            "merge" => ToolEvent::Merge,
+            "conditions" => ToolEvent::Conditions,
+            "chart" => ToolEvent::Chart,
+            "table" => ToolEvent::Table,
+            "filter" => ToolEvent::Filter,
+            "freeze" => ToolEvent::Freeze,
+            "more" => ToolEvent::More,
+            _ => return None,
+        })
+    }
+}
+
+/// Whether a toggle button is pressed. `None` for other buttons.
+fn is_pressed(id: &str, state: &ToolbarState) -> Option<bool> {
+    Some(match id {
+        "bold" => state.bold,
+        "italic" => state.italic,
+        "underline" => state.underline,
+        "strike" => state.strike,
+        "wrap" => state.wrap,
+        "merge" => state.merged,
+        _ => return None,
+    })
 }
 
 /// A toggle button whose name is also its tooltip. Clicking it does not move keyboard focus.

@@ -41,6 +41,14 @@ pub(super) enum PreviewMode {
     Source,
     /// Markdown with markup visible only at the caret.
     Live,
+    /// Markdown with no markup visible.
+    Rendered,
+}
+
+impl PreviewMode {
+    pub(super) fn hides_markup(self) -> bool {
+        matches!(self, PreviewMode::Live | PreviewMode::Rendered)
+    }
 }
 
 /// The preview of one view.
@@ -237,10 +245,14 @@ impl Preview {
     /// Tags this character range. Returns the decorations the view must draw there.
     fn style(&self, scene: &ViewState, chars: Range<i32>) -> Vec<Decoration> {
         let passage = self.input.passage(&chars);
-        let (wanted, carets) = (passage.bytes(&chars), scene.carets.map(|at| passage.byte(at)));
+        let wanted = passage.bytes(&chars);
+        let carets = match scene.mode {
+            PreviewMode::Rendered => [usize::MAX; 2],
+            _ => scene.carets.map(|at| passage.byte(at)),
+        };
         let mut spans = match scene.mode {
             PreviewMode::Plain => Vec::new(),
-            mode => spans(&passage.source, wanted.clone(), (mode == PreviewMode::Live).then_some(carets)),
+            mode => spans(&passage.source, wanted.clone(), mode.hides_markup().then_some(carets)),
         };
         spans.sort_by_key(|span| span.range.start);
         let mut styling = Styler {
@@ -254,7 +266,7 @@ impl Preview {
         let near = || spans.iter().filter(|it| it.range.start < wanted.end && it.range.end > wanted.start);
         near().for_each(|span| styling.span(span, scene.width));
         styling.hanging_indents(near());
-        if scene.mode == PreviewMode::Live {
+        if scene.mode.hides_markup() {
             styling.figures(near(), scene.width);
         }
         self.tags.set(chars, styling.looks);

@@ -32,6 +32,22 @@ fn rect_of(preview: &Preview, words: &str) -> gdk::Rectangle {
 }
 
 #[test]
+fn visible_text_stays_in_place_when_lines_are_added_above() {
+    let lines = "line\n".repeat(40);
+    on_display(|| {
+        show(&format!("{lines}watched\n{lines}"), |preview, buffer| {
+            let top = || rect_of(preview, "watched").y() - preview.view.visible_rect().y();
+            preview.view.vadjustment().unwrap().set_value(f64::from(top() - 100));
+            let before = top();
+            for added in ["\n", "one\ntwo\nthree\n"] {
+                buffer.insert(&mut buffer.start_iter(), added);
+                assert_eq!(top(), before);
+            }
+        });
+    });
+}
+
+#[test]
 fn markup_shows_only_at_caret_and_columns_align() {
     let text = "é\n\n[link](https://example.org/a/long/address) end\n\n|a|b|\n|-|-|\n| **wide** cell |c|\n\n- [ ] tea";
     on_display(|| {
@@ -56,6 +72,11 @@ fn markup_shows_only_at_caret_and_columns_align() {
             assert_eq!(preview.input.text().to_string(), text.replace("[ ]", "[x]"));
             preview.input.undo();
             assert_eq!(buffer.text(&buffer.start_iter(), &buffer.end_iter(), false), text);
+
+            preview.set_mode(PreviewMode::Rendered);
+            buffer.place_cursor(&buffer.iter_at_offset(5));
+            assert_eq!(rect_of(preview, " end").x(), hidden);
+            buffer.place_cursor(&buffer.start_iter());
 
             preview.set_mode(PreviewMode::Source);
             assert!(rect_of(preview, " end").x() > 200);

@@ -3,13 +3,14 @@
 use std::rc::Rc;
 
 use gtk::prelude::*;
-use gtk::{glib, pango};
-use relm4::gtk;
+use gtk::{gio, pango};
+use relm4::{RelmWidgetExt, gtk};
 use rustidocs_document::users::{AccessRole, Author};
 use rustidocs_editor::comments::{
     Comment, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadState,
 };
 
+use super::composer::Composer;
 use super::{Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
@@ -17,98 +18,143 @@ use crate::ui::accessible::{menu_button, named};
 use crate::ui::panel::{format_date_time, name_of};
 
 /// The data shown on a thread's card.
-#[derive(Debug, PartialEq)]
 pub(super) struct Card {
     pub(super) thread: Thread,
-    /// Its location, with text offsets zeroed because they change on every keystroke.
-    place: Option<CommentLocation>,
+    pub(super) place: Option<CommentLocation>,
     /// True if it has an unsaved command.
-    is_waiting: bool,
-    role: AccessRole,
+    pub(super) is_waiting: bool,
+    pub(super) is_active: bool,
+    pub(super) role: AccessRole,
+    pub(super) composers: Vec<Rc<Composer>>,
+}
+
+/// A card's widgets. Updates replace only the parts that changed, so focus and selection are preserved.
+pub(super) struct CardView {
+    pub(super) id: String,
+    pub(super) root: gtk::Box,
+    parts: Vec<(Part, gtk::Widget)>,
+}
+
+/// A row of a card.
+#[derive(PartialEq)]
+enum Part {
+    Actions {
+        quote: Option<String>,
+        buttons: Vec<(&'static str, CommentAction)>,
+    },
+    Byline(Comment),
+    /// Only the active card's text is selectable, because a selectable label consumes clicks.
+    Text {
+        text: String,
+        is_selectable: bool,
+    },
+    Note {
+        text: String,
+        classes: &'static [&'static str],
+    },
+    Composer(gtk::Box),
+}
+
+impl CardView {
+    pub(super) fn new(id: &str, act: &IntentHandler) -> CardView {
+        let (root, click) = (gtk::Box::new(gtk::Orientation::Vertical, 6), gtk::GestureClick::new());
+        let (act, intent) = (Rc::clone(act), Intent::Activate(id.to_owned()));
+        click.connect_released(move |_, _, _, _| act(intent.clone()));
+        root.add_controller(click);
+        root.set_css_classes(&["card", "comment-card"]);
+        CardView { id: id.to_owned(), root, parts: Vec::new() }
+    }
+
+    pub(super) fn update(&mut self, card: &Card, act: &IntentHandler) {
+        let mut old = std::mem::take(&mut self.parts);
+        for part in card.parts() {
+            let known = old.iter().position(|it| it.0 == part).map(|at| old.remove(at).1);
+            let widget = known.unwrap_or_else(|| part.widget(&self.id, act));
+            widget.insert_after(&self.root, self.parts.last().map(|it| &it.1));
+            self.parts.push((part, widget));
+        }
+        old.iter().for_each(|(_, widget)| self.root.remove(widget));
+        self.root.set_class_active("current", card.is_active);
+    }
+
+    /// Removes the card, and releases its composers for a later one.
+    pub(super) fn remove(self) {
+        self.root.unparent();
+        self.parts.iter().for_each(|(_, widget)| self.root.remove(widget));
+    }
+}
+
+impl Part {
+    fn widget(&self, thread: &str, act: &IntentHandler) -> gtk::Widget {
+        match self {
+            Part::Actions { quote, buttons } => {
+                let row = row();
+                quote.iter().for_each(|quote| row.append(&quote_button(thread, quote, act)));
+                for (label, action) in buttons {
+                    let button = button(label, act, Intent::Do(action.clone()));
+                    button.set_valign(gtk::Align::Center);
+                    button.set_has_frame(quote.is_none());
+                    row.append(&button);
+                }
+                row.upcast()
+            }
+            Part::Byline(comment) => byline(thread, comment, act).upcast(),
+            Part::Text { text, is_selectable } => {
+                let label = wrapping_label(text, &[]);
+                label.set_selectable(*is_selectable);
+                label.set_visible(!text.is_empty());
+                label.upcast()
+            }
+            Part::Note { text, classes } => wrapping_label(text, classes).upcast(),
+            Part::Composer(widget) => widget.clone().upcast(),
+        }
+    }
 }
 
 impl Card {
-    /// Also returns its position in the text.
-    pub(super) fn new(
-        thread: Thread,
-        place: Option<CommentLocation>,
-        is_waiting: bool,
-        role: AccessRole,
-    ) -> (usize, Card) {
-        let (at, place) = match place {
-            Some(CommentLocation::Text { at, changed, .. }) => {
-                (at, Some(CommentLocation::Text { at: 0, length: 0, changed }))
-            }
-            other => (usize::MAX, other),
-        };
-        (at, Card { thread, place, is_waiting, role })
+    /// The offset in the text. Other threads sort last.
+    pub(super) fn position(&self) -> usize {
+        if let Some(CommentLocation::Text { at, .. }) = self.place { at } else { usize::MAX }
     }
 
-    pub(super) fn widget(&self, act: &IntentHandler) -> gtk::Box {
-        let (card, thread) = (column(), &self.thread);
-        card.set_css_classes(&["card", "comment-card"]);
-        let quote = match &self.place {
+    pub(super) fn has_draft(&self) -> bool {
+        self.composers.iter().any(|it| it.is_in_use())
+    }
+
+    fn parts(&self) -> Vec<Part> {
+        let (thread, mut composers, mut decisions) = (&self.thread, self.composers.clone(), self.decisions());
+        let quote = Some(match &self.place {
             Some(CommentLocation::Cell { cell }) => format!("{cell}  {}", thread.anchor.quote()),
             _ => thread.anchor.quote().to_owned(),
-        };
-        let reveal: gtk::Button = named(&tr!("Go to {words}", words = quote.replace(char::is_control, " ")));
-        reveal.set_child(Some(&quotation(&quote)));
-        reveal.set_css_classes(&["flat", "comment-quote"]);
-        connect_intent(&reveal, act, Intent::Reveal(thread.id.clone()));
-        card.append(&reveal);
-        match thread.suggestion.as_deref() {
-            Some("") => card.append(&wrapping_label(tr("Delete this text"), &["comment-suggestion"])),
-            Some(new) => {
-                card.append(&wrapping_label(&tr!("Replace with: {new}", new), &["comment-suggestion"]))
-            }
-            None => {}
+        });
+        let buttons = if thread.suggestion.is_none() { std::mem::take(&mut decisions) } else { Vec::new() };
+        let mut parts = vec![Part::Actions { quote, buttons }];
+        if let Some(new) = thread.suggestion.as_deref().filter(|_| !thread.comments.is_empty()) {
+            let text =
+                if new.is_empty() { tr("Delete this text").into() } else { tr!("Replace with: {new}", new) };
+            parts.push(Part::Note { text, classes: &["comment-suggestion"] });
         }
-        thread.comments.iter().for_each(|comment| card.append(&self.comment(comment, act)));
-        let waiting = self.is_waiting.then(|| tr("Not sent yet").to_owned());
-        for state in self.state().into_iter().chain(waiting) {
-            card.append(&wrapping_label(&state, &["caption-heading", "dim-label"]));
-        }
-        if self.role >= AccessRole::Comment {
-            card.append(&self.buttons(act));
-        }
-        card
-    }
-
-    fn comment(&self, comment: &Comment, act: &IntentHandler) -> gtk::Box {
-        let (whole, head) = (gtk::Box::new(gtk::Orientation::Vertical, 0), row());
-        let name = wrapping_label(&display_name(&comment.author), &["heading"]);
-        name.set_hexpand(true);
-        head.append(&name);
-        if comment.time > 0 {
-            let time = wrapping_label(&format_date_time(comment.time), &["caption", "dim-label"]);
-            time.set_wrap(false);
-            head.append(&time);
-        }
-        if comment.may_delete {
-            let delete =
-                CommentAction::Delete { thread: self.thread.id.clone(), comment: comment.id.clone() };
-            let (more, act) = (menu_button(tr("Comment options")), Rc::clone(act));
-            more.set_icon_name("view-more-symbolic");
-            more.add_css_class("flat");
-            let label = if comment.id == self.thread.id { tr("Delete thread") } else { tr("Delete comment") };
-            more.set_create_popup_func(move |more| {
-                let entry = button(label, &act, Intent::Do(delete.clone()));
-                entry.add_css_class("flat");
-                more.set_popover(Some(&popover(&entry, [&entry])));
+        for comment in &thread.comments {
+            parts.push(Part::Byline(comment.clone()));
+            parts.push(match composers.iter().position(|it| it.edited() == Some(&comment.id)) {
+                Some(at) => Part::Composer(composers.remove(at).widget().clone()),
+                None => Part::Text { text: comment.text.clone(), is_selectable: self.is_active },
             });
-            head.append(&more);
+            if !comment.mentions.is_empty() {
+                let names = comment.mentions.iter().map(name_of).collect::<Vec<_>>().join(", ");
+                parts.push(Part::Note {
+                    text: tr!("Mentions {names}", names),
+                    classes: &["caption", "accent"],
+                });
+            }
         }
-        whole.append(&head);
-        if !comment.text.is_empty() {
-            let text = wrapping_label(&comment.text, &[]);
-            text.set_selectable(true);
-            whole.append(&text);
+        let states = self.state().into_iter().chain(self.is_waiting.then(|| tr("Not sent yet").to_owned()));
+        parts.extend(states.map(|text| Part::Note { text, classes: &["caption-heading", "dim-label"] }));
+        if !decisions.is_empty() {
+            parts.push(Part::Actions { quote: None, buttons: decisions });
         }
-        if !comment.mentions.is_empty() {
-            let names = comment.mentions.iter().map(name_of).collect::<Vec<_>>().join(", ");
-            whole.append(&wrapping_label(&tr!("Mentions {names}", names), &["caption", "accent"]));
-        }
-        whole
+        parts.extend(composers.iter().map(|it| Part::Composer(it.widget().clone())));
+        parts
     }
 
     fn state(&self) -> Option<String> {
@@ -126,11 +172,11 @@ impl Card {
         })
     }
 
-    fn buttons(&self, act: &IntentHandler) -> gtk::Box {
-        let (buttons, thread) = (row(), || self.thread.id.clone());
-        buttons.append(&button(tr("Reply"), act, Intent::Reply(thread())));
-        let add = |label, action| buttons.append(&button(label, act, Intent::Do(action)));
+    fn decisions(&self) -> Vec<(&'static str, CommentAction)> {
+        let (mut buttons, thread) = (Vec::new(), || self.thread.id.clone());
+        let mut add = |label, action| buttons.push((label, action));
         match (self.thread.state, self.thread.suggestion.is_some()) {
+            _ if self.role < AccessRole::Comment || self.thread.comments.is_empty() => {}
             (ThreadState::Accepted, _) => {}
             (_, true) if self.role < AccessRole::Write => {}
             (ThreadState::Open, false) => add(tr("Resolve"), CommentAction::Resolve { thread: thread() }),
@@ -173,28 +219,59 @@ fn display_name(author: &Author) -> String {
     }
 }
 
-/// Creates a popover that closes when any of these buttons is pressed.
-pub(super) fn popover<'b>(
-    content: &impl IsA<gtk::Widget>,
-    buttons: impl IntoIterator<Item = &'b gtk::Button>,
-) -> gtk::Popover {
-    let popover = gtk::Popover::builder().child(content).build();
-    for button in buttons {
-        button.connect_clicked(glib::clone!(
-            #[weak]
-            popover,
-            move |_| popover.popdown()
-        ));
+/// Creates the row with a comment's author, time and menu.
+fn byline(thread: &str, comment: &Comment, act: &IntentHandler) -> gtk::Box {
+    let (head, author) = (row(), gtk::Box::new(gtk::Orientation::Vertical, 0));
+    author.set_hexpand(true);
+    author.append(&wrapping_label(&display_name(&comment.author), &["heading"]));
+    let time = (comment.time > 0).then(|| format_date_time(comment.time));
+    let when: Vec<&str> = time.as_deref().into_iter().chain(comment.edited.then(|| tr("Edited"))).collect();
+    author.append(&wrapping_label(&when.join(" · "), &["caption", "dim-label"]));
+    head.append(&author);
+    let mut items = Vec::new();
+    if comment.may_edit {
+        items.push((tr("Edit"), Intent::Edit { thread: thread.to_owned(), comment: comment.clone() }));
     }
-    popover
+    if comment.may_delete {
+        let label = if comment.id == thread { tr("Delete thread") } else { tr("Delete comment") };
+        let delete = CommentAction::Delete { thread: thread.to_owned(), comment: comment.id.clone() };
+        items.push((label, Intent::Do(delete)));
+    }
+    if !items.is_empty() {
+        head.append(&options_button(items, act));
+    }
+    head
 }
 
-/// Creates a label with the start of a quotation.
-pub(super) fn quotation(text: &str) -> gtk::Label {
-    let label = wrapping_label(&text.replace('\n', " "), &[]);
+fn options_button(items: Vec<(&'static str, Intent)>, act: &IntentHandler) -> gtk::MenuButton {
+    let (more, menu) = (menu_button(tr("Comment options")), gio::Menu::new());
+    let actions = gio::SimpleActionGroup::new();
+    for (index, (label, intent)) in items.into_iter().enumerate() {
+        let (action, act) = (gio::SimpleAction::new(&format!("item{index}"), None), Rc::clone(act));
+        action.connect_activate(move |_, _| act(intent.clone()));
+        actions.add_action(&action);
+        menu.append(Some(label), Some(&format!("comment.item{index}")));
+    }
+    more.insert_action_group("comment", Some(&actions));
+    more.set_create_popup_func(move |more| more.set_menu_model(Some(&menu)));
+    more.set_icon_name("view-more-symbolic");
+    more.set_valign(gtk::Align::Center);
+    more.add_css_class("flat");
+    more
+}
+
+/// Creates a button that shows the start of a quotation, and navigates to it.
+fn quote_button(thread: &str, quote: &str, act: &IntentHandler) -> gtk::Button {
+    let words = quote.replace(char::is_control, " ");
+    let label = wrapping_label(&words, &[]);
     label.set_lines(2);
     label.set_ellipsize(pango::EllipsizeMode::End);
-    label
+    let button: gtk::Button = named(&tr!("Go to {words}", words));
+    button.set_child(Some(&label));
+    button.set_hexpand(true);
+    button.set_css_classes(&["flat", "comment-quote"]);
+    connect_intent(&button, act, Intent::Reveal(thread.to_owned()));
+    button
 }
 
 /// Creates a label that wraps and never widens the panel.
@@ -214,7 +291,7 @@ pub(super) fn button(label: &str, act: &IntentHandler, intent: Intent) -> gtk::B
     button
 }
 
-fn connect_intent(button: &gtk::Button, act: &IntentHandler, intent: Intent) {
+pub(super) fn connect_intent(button: &gtk::Button, act: &IntentHandler, intent: Intent) {
     let act = Rc::clone(act);
     button.connect_clicked(move |_| act(intent.clone()));
 }

@@ -1,24 +1,26 @@
-//! A document's thread list and the buttons above it.
+//! A document's thread list and the buttons around it.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
-use std::time::Duration;
 
-use gtk::glib;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_editor::comments::ThreadState;
 
-use super::card::{self, Card, button, column, row, wrapping_label};
-use super::{Intent, IntentHandler};
+use super::card::{self, Card, CardView, button, column, row, wrapping_label};
+use super::margin::{Slot, stack};
+use super::{CommentTarget, Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
 
 /// Number of threads shown initially and added by **Show More**. Each has many widgets.
 const PAGE: usize = 40;
 
-/// Time allowed for a new card to be laid out before the list scrolls to it.
-const LAID_OUT: Duration = Duration::from_millis(80);
+/// Lines farther away count as this many pixels away, because GTK stores margins in 16 bits.
+const DISTANCE_MAX: i32 = 15_000;
+
+/// The top of the first card, and the index and height of the active one.
+type Layout = (i32, Option<(usize, i32)>);
 
 pub(super) struct ThreadListView {
     root: gtk::Box,
@@ -27,16 +29,16 @@ pub(super) struct ThreadListView {
     /// Open threads, those for the user, and closed ones.
     filters: [gtk::ToggleButton; 3],
     scroll: gtk::ScrolledWindow,
+    content: gtk::Box,
     refusals: gtk::Box,
     cards: gtk::Box,
     empty: gtk::Label,
     more: gtk::Button,
     limit: Rc<Cell<usize>>,
-    shown: RefCell<Vec<(Card, gtk::Box)>>,
+    shown: RefCell<Vec<CardView>>,
     refused: RefCell<Vec<PendingCommand>>,
-    active: RefCell<Option<String>>,
-    /// True until the list has scrolled to a newly active thread.
-    must_scroll: Cell<bool>,
+    /// The layout that the list last scrolled for. Until it changes, the user can scroll freely.
+    scrolled_for: Cell<Option<Layout>>,
     act: IntentHandler,
 }
 
@@ -46,7 +48,7 @@ impl ThreadListView {
         let suggest = button(tr("Suggest"), act, Intent::Begin(true));
         comment.set_tooltip_text(Some(tr("Comment on selection (Ctrl+Alt+M)")));
         suggest.set_tooltip_text(Some(tr("Suggest an edit to the selected text")));
-        let (begin, choice, head) = (row(), row(), column());
+        let (begin, choice) = (row(), row());
         for button in [&comment, &suggest] {
             button.set_hexpand(true);
             begin.append(button);
@@ -62,9 +64,8 @@ impl ThreadListView {
             filter.connect_toggled(move |_| act(Intent::Redraw));
             choice.append(filter);
         }
-        head.add_css_class("comment-tools");
-        head.append(&begin);
-        head.append(&choice);
+        begin.add_css_class("comment-tools");
+        choice.add_css_class("comment-tools");
         let (refusals, cards, content) = (column(), column(), column());
         let (empty, limit) = (wrapping_label(tr("No comments"), &["dim-label"]), Rc::new(Cell::new(PAGE)));
         empty.set_xalign(0.5);
@@ -81,15 +82,17 @@ impl ThreadListView {
             .vexpand(true)
             .build();
         let root = gtk::Box::new(gtk::Orientation::Vertical, 0);
-        root.append(&head);
+        root.append(&choice);
         root.append(&scroll);
-        let ((shown, refused, active, must_scroll), act) = (Default::default(), Rc::clone(act));
+        root.append(&begin);
+        let ((shown, refused, scrolled_for), act) = (Default::default(), Rc::clone(act));
         ThreadListView {
             root,
             begin,
             suggest,
             filters,
             scroll,
+            content,
             refusals,
             cards,
             empty,
@@ -97,8 +100,7 @@ impl ThreadListView {
             limit,
             shown,
             refused,
-            active,
-            must_scroll,
+            scrolled_for,
             act,
         }
     }
@@ -116,39 +118,27 @@ impl ThreadListView {
         self.filters[0].set_active(true);
     }
 
-    /// Sets the thread to highlight the next time the list is shown.
-    pub(super) fn set_active(&self, thread: Option<String>) {
-        self.active.replace(thread);
-        self.must_scroll.set(true);
-    }
-
-    /// Shows threads, each with its position in the text. Unchanged cards keep their widgets, and thus
-    /// keyboard focus.
-    pub(super) fn show(&self, mut cards: Vec<(usize, Card)>, refused: Vec<PendingCommand>) {
+    /// Shows the threads that match the filter or have a draft.
+    pub(super) fn show(&self, mut cards: Vec<Card>, refused: Vec<PendingCommand>) {
         let [_, for_me, closed] = self.filters.each_ref().map(ToggleButtonExt::is_active);
-        cards.retain(|(_, it)| {
-            (it.thread.state != ThreadState::Open) == closed && (it.thread.for_me || !for_me)
+        cards.retain(|it| {
+            it.has_draft()
+                || (it.thread.state != ThreadState::Open) == closed && (it.thread.for_me || !for_me)
         });
-        cards.sort_by_key(|(at, _)| *at);
-        let (limit, active) = (self.limit.get(), self.active.borrow());
-        let is_active = |card: &Card| active.as_ref() == Some(&card.thread.id);
-        self.empty.set_visible(cards.is_empty());
-        self.more.set_visible(cards.len() > limit);
-        let (mut old, mut shown) = (self.shown.take(), Vec::<(Card, gtk::Box)>::new());
-        for (_, (_, card)) in cards.into_iter().enumerate().filter(|(at, it)| *at < limit || is_active(&it.1))
-        {
-            let known = old.iter().position(|it| it.0 == card).map(|at| old.swap_remove(at).1);
-            let widget = known.unwrap_or_else(|| card.widget(&self.act));
-            widget.insert_after(&self.cards, shown.last().map(|it| &it.1));
-            if is_active(&card) {
-                widget.add_css_class("current");
-                self.scroll_to(&widget);
-            } else {
-                widget.remove_css_class("current");
+        cards.sort_by_key(Card::position);
+        let (mut old, mut shown) = (self.shown.take(), Vec::<CardView>::new());
+        for (index, card) in cards.iter().enumerate() {
+            if index < self.limit.get() || card.is_active || card.has_draft() {
+                let known = old.iter().position(|it| it.id == card.thread.id).map(|at| old.swap_remove(at));
+                let mut view = known.unwrap_or_else(|| CardView::new(&card.thread.id, &self.act));
+                view.update(card, &self.act);
+                view.root.insert_after(&self.cards, shown.last().map(|it| &it.root));
+                shown.push(view);
             }
-            shown.push((card, widget));
         }
-        old.iter().for_each(|(_, widget)| self.cards.remove(widget));
+        old.into_iter().for_each(CardView::remove);
+        self.empty.set_visible(cards.is_empty());
+        self.more.set_visible(cards.len() > shown.len());
         self.shown.replace(shown);
         self.refusals.set_visible(!refused.is_empty());
         if *self.refused.borrow() != refused {
@@ -158,16 +148,50 @@ impl ThreadListView {
         }
     }
 
-    fn scroll_to(&self, card: &gtk::Box) {
-        if !self.must_scroll.take() {
+    /// Spaces the cards to match the lines of the page `beside` them. The list still scrolls, so displaced
+    /// cards stay reachable. While the user `is_writing`, the active card stays on screen.
+    pub(super) fn align(&self, beside: Option<&dyn CommentTarget>, active: Option<&str>, is_writing: bool) {
+        let beside = beside.filter(|_| self.filters[0].is_active() && self.refused.borrow().is_empty());
+        let (shown, page, gap) = (self.shown.borrow(), self.scroll.height(), self.cards.spacing());
+        let slot = |card: &CardView| {
+            let height = card.root.compute_bounds(&self.cards).map_or(0, |it| it.height() as i32) + gap;
+            let line = beside.and_then(|it| it.line_top(&card.id, self.scroll.upcast_ref()));
+            let line = line.map(|top| match (top - gap).clamp(-DISTANCE_MAX, DISTANCE_MAX) {
+                line if active != Some(&card.id) => line,
+                line if is_writing => line.max(0).min(page - height),
+                // Near the bottom edge, the card moves up to show its buttons.
+                line => line.min(line.max(page) - height),
+            });
+            Slot { line, height }
+        };
+        let slots: Vec<Slot> = shown.iter().map(slot).collect();
+        let active = shown.iter().position(|it| active == Some(&it.id));
+        let tops = stack(&slots, active);
+        let first = tops.first().copied().unwrap_or(0);
+        let (start, is_aligned) = (first.min(0), slots.iter().any(|it| it.line.is_some()));
+        let mut bottom = start;
+        for ((card, slot), top) in shown.iter().zip(&slots).zip(&tops) {
+            if card.root.margin_top() != top - bottom {
+                card.root.set_margin_top(top - bottom);
+            }
+            bottom = top + slot.height;
+        }
+        let height = if is_aligned { page - start } else { -1 };
+        if self.content.height_request() != height {
+            self.content.set_height_request(height);
+        }
+        let layout = Some((first, active.map(|at| (at, slots[at].height))));
+        if self.scrolled_for.replace(layout) == layout {
             return;
         }
-        let (card, scroll) = (card.clone(), self.scroll.clone());
-        glib::timeout_add_local_once(LAID_OUT, move || {
-            if let Some(bounds) = card.compute_bounds(&scroll) {
-                let top = scroll.vadjustment().value() + f64::from(bounds.y());
-                scroll.vadjustment().clamp_page(top, top + f64::from(bounds.height()));
-            }
-        });
+        let adjustment = self.scroll.vadjustment();
+        if let Some(at) = active.filter(|at| slots[*at].line.is_none()) {
+            let top = self.cards.allocation().y() + tops[at] - start;
+            adjustment.clamp_page(top.into(), (top + slots[at].height).into());
+        } else if is_aligned {
+            // The new height only takes effect in the next frame.
+            adjustment.set_upper(adjustment.upper().max(height.into()));
+            adjustment.set_value((-start).into());
+        }
     }
 }

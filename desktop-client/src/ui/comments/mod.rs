@@ -2,7 +2,9 @@
 //!
 //! # Layout
 //!
-//! - `list`: the threads, each a `card`. `composer`: the comment editor.
+//! - `list`: the threads, each a `card`. `margin` positions them beside their lines.
+//! - `drafts`: the comments being written, each in a `composer`. `mentions` completes names.
+//! - `sync`: sends commands and fetches threads.
 
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
@@ -15,24 +17,30 @@ use rustidocs_document::DocumentKind;
 use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::member::{MemberState, TeamMember};
 use rustidocs_editor::comments::{
-    COMMENT_CHARS_MAX, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadList, ThreadState,
+    COMMENT_CHARS_MAX, Comment, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadState,
 };
+use rustidocs_runtime::rng;
 use shared::names::DocumentId;
 
-use super::accessible::named;
+use super::accessible::{icon_button, named};
 use crate::i18n::{tr, trn};
 use crate::session::changes::ChangeTopic;
-use crate::session::comments::CommentStore;
-use crate::session::status::{ConnectionStatus, DocumentStatus};
+use crate::session::comments::{CommentStore, new_thread};
+use crate::session::status::DocumentStatus;
 use crate::ui::status_bar::StatusBar;
 use crate::ui::watch::Watch;
 
 mod card;
 mod composer;
+mod drafts;
 mod list;
+mod margin;
+mod mentions;
+mod sync;
 
 use card::Card;
-use composer::{Composer, Draft};
+use composer::Composer;
+use drafts::Drafts;
 use list::ThreadListView;
 
 /// Interval for retrying unsent commands and failed reads.
@@ -40,6 +48,8 @@ const RETRY_EVERY_S: u32 = 3;
 
 /// Idle time before anchors are resolved, so typing never waits for that.
 const CALM: Duration = Duration::from_millis(400);
+
+const ICON: &str = "user-available-symbolic";
 
 /// Panel width in pixels.
 const WIDTH: i32 = 300;
@@ -56,6 +66,14 @@ pub trait CommentTarget {
     fn reveal(&self, thread: &Thread);
     /// Grabs keyboard focus.
     fn focus(&self);
+    /// Returns the top of a marked thread's line, in the coordinates of a widget.
+    fn line_top(&self, _thread: &str, _within: &gtk::Widget) -> Option<i32> {
+        None
+    }
+    /// Returns the position for the Comment button in a widget, while selected text is visible.
+    fn beside_selection(&self, _within: &gtk::Widget) -> Option<(f64, f64)> {
+        None
+    }
 }
 
 /// A user action in the panel.
@@ -65,10 +83,14 @@ enum Intent {
     Begin(bool),
     /// Navigates to the thread with this id.
     Reveal(String),
-    Reply(String),
-    /// Submits the composer's content.
-    Submit,
-    Cancel,
+    /// Highlights the thread with this id, and shows its reply box.
+    Activate(String),
+    Edit {
+        thread: String,
+        comment: Comment,
+    },
+    Submit(Weak<Composer>),
+    Cancel(Weak<Composer>),
     Do(CommentAction),
     /// Resends the rejected command with this id.
     Retry(String),
@@ -86,7 +108,9 @@ pub struct Comments {
     button: gtk::ToggleButton,
     count: gtk::Label,
     list: ThreadListView,
-    composer: Composer,
+    /// The Comment button beside selected text.
+    offer: gtk::Button,
+    drafts: Drafts,
     store: RefCell<Option<Rc<CommentStore>>>,
     open: RefCell<Option<DocumentThreads>>,
     /// The user's chosen name.
@@ -107,6 +131,7 @@ struct DocumentThreads {
     status: DocumentStatus,
     threads: Vec<Thread>,
     revision: String,
+    active: Option<String>,
     /// The thread at the caret as of the last check.
     at_caret: Option<String>,
     /// False until a read succeeds, and after one has failed.
@@ -131,18 +156,16 @@ impl Comments {
                     glib::ControlFlow::Break
                 });
             });
-            let (list, composer) = (ThreadListView::new(&act), Composer::new(&act));
-            let panel = gtk::Box::builder()
-                .orientation(gtk::Orientation::Vertical)
-                .width_request(WIDTH)
-                .hexpand(false)
-                .css_classes(["background"])
-                .build();
-            panel.append(list.widget());
-            panel.append(composer.widget());
+            let (list, drafts) = (ThreadListView::new(&act), Drafts::new(&act));
+            let (panel, offer) = (list.widget(), offer_button(&act));
+            panel.set_width_request(WIDTH);
+            panel.set_hexpand(false);
+            panel.add_css_class("background");
+            let content = gtk::Overlay::builder().child(pages).build();
+            content.add_overlay(&offer);
             let flap = adw::Flap::builder()
-                .content(pages)
-                .flap(&panel)
+                .content(&content)
+                .flap(panel)
                 .separator(&gtk::Separator::new(gtk::Orientation::Vertical))
                 .flap_position(gtk::PackType::End)
                 .reveal_flap(false)
@@ -152,7 +175,7 @@ impl Comments {
             let (button, count): (gtk::ToggleButton, _) = (named(tr("Comments")), gtk::Label::new(None));
             let face = gtk::Box::new(gtk::Orientation::Horizontal, 4);
             face.set_halign(gtk::Align::Center);
-            face.append(&gtk::Image::from_icon_name("user-available-symbolic"));
+            face.append(&gtk::Image::from_icon_name(ICON));
             face.append(&count);
             button.set_child(Some(&face));
             button.set_focus_on_click(false);
@@ -164,7 +187,8 @@ impl Comments {
                 button,
                 count,
                 list,
-                composer,
+                offer,
+                drafts,
                 store,
                 open,
                 name,
@@ -176,9 +200,13 @@ impl Comments {
             }
         });
         let this = Rc::downgrade(&comments);
-        comments
-            .flap
-            .connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.on_toggled()));
+        comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.refresh()));
+        let this = Rc::downgrade(&comments);
+        // Scrolling, edits, zooming and images all move lines, and all cause a repaint.
+        comments.flap.connect_realize(move |flap| {
+            let (this, Some(clock)) = (this.clone(), flap.frame_clock()) else { return };
+            clock.connect_after_paint(move |_| _ = this.upgrade().inspect(|this| this.align()));
+        });
         let this = Rc::downgrade(&comments);
         glib::timeout_add_seconds_local(RETRY_EVERY_S, move || {
             this.upgrade().inspect(|this| this.retry()).is_some().into()
@@ -205,7 +233,6 @@ impl Comments {
     /// Shows the comments of a document.
     pub fn open(self: &Rc<Self>, id: DocumentId, kind: DocumentKind, subject: Rc<dyn CommentTarget>) {
         let threads = self.store().map(|store| store.cached_threads(&id)).unwrap_or_default();
-        self.composer.show_for(&id);
         let this = Rc::downgrade(self);
         let changed = move || _ = this.upgrade().inspect(|this| this.sync());
         let _watch = self
@@ -219,6 +246,7 @@ impl Comments {
             status,
             threads,
             revision,
+            active: None,
             at_caret,
             is_current,
             _watch,
@@ -230,6 +258,7 @@ impl Comments {
     /// Detaches from the document.
     pub fn close(&self) {
         self.open.take();
+        self.offer.set_visible(false);
         self.status_bar.set_pending_comments(0);
         self.button.set_visible(false);
         self.flap.set_reveal_flap(false);
@@ -244,7 +273,7 @@ impl Comments {
             self.syncing.set(None);
         }
         if old.is_some_and(|old| old.connection != status.connection || old.access != status.access) {
-            self.draw();
+            self.refresh();
             self.sync();
         }
     }
@@ -268,26 +297,29 @@ impl Comments {
 
     /// Runs an action such as `text.undo` in the focused field. Returns false if there is none.
     pub fn try_activate(&self, action: &str) -> bool {
-        self.composer.focused().inspect(|field| _ = field.activate_action(action, None)).is_some()
+        let Some(composer) = self.drafts.focused() else { return false };
+        composer.focused().inspect(|field| _ = field.activate_action(action, None)).is_some()
     }
 
     fn store(&self) -> Option<Rc<CommentStore>> {
         self.store.borrow().clone()
     }
 
-    fn on_toggled(self: &Rc<Self>) {
+    /// Redraws, and fetches the member names if the user can view them.
+    fn refresh(self: &Rc<Self>) {
         self.draw();
         let has_team = self.open.borrow().as_ref().is_some_and(|open| open.status.access.team);
         let Some(store) = self.store().filter(|_| has_team && self.flap.reveals_flap()) else {
-            return self.composer.set_mention_names(Vec::new());
+            return;
         };
         let this = Rc::clone(self);
         relm4::spawn_local(async move {
             // Without the list, a name can still be typed.
-            let members: Vec<TeamMember> = store.api.field("/members", "members").await.unwrap_or_default();
+            let Ok::<Vec<TeamMember>, _>(members) = store.api.field("/members", "members").await else {
+                return;
+            };
             let is_person = |it: &TeamMember| matches!(it.state, MemberState::Active | MemberState::Invited);
-            this.composer
-                .set_mention_names(members.into_iter().filter(is_person).map(|it| it.name).collect());
+            this.drafts.names.replace(members.into_iter().filter(is_person).map(|it| it.name).collect());
         });
     }
 
@@ -316,24 +348,34 @@ impl Comments {
                 Some(anchor) => {
                     self.flap.set_reveal_flap(true);
                     self.list.show_open();
-                    self.composer.begin(id.clone(), Draft::New { anchor, suggests });
+                    self.drafts.retain(|it| it.action().is_some());
+                    let suggestion = suggests.then(|| anchor.quote().to_owned());
+                    let thread = new_thread(rng::random_u64().to_string(), anchor, suggestion);
+                    self.write(&self.drafts.open(&id, &thread, None));
                 }
             },
             Intent::Reveal(wanted) => {
                 thread(&wanted).inspect(|thread| subject.reveal(thread));
-                self.list.set_active(Some(wanted));
+                self.activate(wanted);
                 if self.flap.is_folded() {
                     self.flap.set_reveal_flap(false);
                 }
             }
-            Intent::Reply(wanted) => {
-                thread(&wanted).into_iter().for_each(|it| self.composer.begin(id.clone(), Draft::Reply(it)));
+            Intent::Activate(wanted) => {
+                // Typing after a click on a card must not change the document or another thread's draft.
+                if self.drafts.focused().is_none_or(|it| it.thread.id != wanted) {
+                    self.flap.root().inspect(|root| root.set_focus(gtk::Widget::NONE));
+                }
+                self.activate(wanted);
             }
-            Intent::Submit if self.composer.is_too_long() => too_long(),
-            Intent::Submit if !self.composer.action().is_some_and(send) => {}
-            Intent::Submit | Intent::Cancel => {
+            Intent::Edit { thread: wanted, comment } => {
+                thread(&wanted).inspect(|it| self.write(&self.drafts.open(&id, it, Some(&comment))));
+            }
+            Intent::Submit(composer) if composer.upgrade().is_some_and(|it| it.is_too_long()) => too_long(),
+            Intent::Submit(composer) if !composer.upgrade().and_then(|it| it.action()).is_some_and(send) => {}
+            Intent::Submit(composer) | Intent::Cancel(composer) => {
                 subject.focus();
-                self.composer.end();
+                self.drafts.retain(|it| !std::ptr::eq(it, composer.as_ptr()));
             }
             Intent::Do(action) => _ = send(action),
             Intent::Retry(command) => {
@@ -346,23 +388,53 @@ impl Comments {
         self.draw();
     }
 
-    /// Returns the open document's threads, including unsent comments.
+    fn activate(&self, thread: String) {
+        if let Some(open) = &mut *self.open.borrow_mut() {
+            (open.active, open.at_caret) = (Some(thread), open.subject.at_caret());
+        }
+    }
+
+    fn write(&self, composer: &Composer) {
+        self.draw();
+        composer.focus();
+    }
+
+    /// Returns the open document's threads, including unsent comments. A thread with a draft stays even if
+    /// another user deletes it.
     fn threads(&self) -> Vec<Thread> {
         let (Some(open), Some(store)) = (&*self.open.borrow(), self.store()) else { return Vec::new() };
         let mut threads = open.threads.clone();
         let unsent = store.unsent(&open.id);
         unsent.iter().filter(|it| it.refusal.is_none()).for_each(|it| it.merge_into(&mut threads));
+        for draft in self.drafts.of(&open.id) {
+            if draft.is_in_use() && threads.iter().all(|it| it.id != draft.thread.id) {
+                threads.push(draft.thread.clone());
+            }
+        }
         threads
     }
 
     fn draw(&self) {
         let threads = self.threads();
         let (Some(open), Some(store)) = (&mut *self.open.borrow_mut(), self.store()) else { return };
-        let marked: Vec<&Thread> = threads.iter().filter(|it| it.state == ThreadState::Open).collect();
-        let (count, mut places) = (marked.len(), open.subject.mark(&marked).into_iter());
+        let drafts: Vec<_> = self.drafts.of(&open.id).into_iter().filter(|it| it.is_in_use()).collect();
+        let is_marked = |thread: &Thread| {
+            thread.state == ThreadState::Open || drafts.iter().any(|it| it.thread.id == thread.id)
+        };
+        let marked: Vec<&Thread> = threads.iter().filter(|it| is_marked(it)).collect();
+        let count =
+            marked.iter().filter(|it| it.state == ThreadState::Open && !it.comments.is_empty()).count();
+        let mut places = open.subject.mark(&marked).into_iter();
         let at_caret = open.subject.at_caret();
         if std::mem::replace(&mut open.at_caret, at_caret.clone()) != at_caret {
-            self.list.set_active(at_caret);
+            open.active = at_caret;
+        }
+        open.active = self.drafts.focused().map(|it| it.thread.id.clone()).or(open.active.take());
+        self.drafts.retain(|it| it.is_in_use() || open.active.as_ref() == Some(&it.thread.id));
+        if !open.status.access.team {
+            // Without the member list, only members who appear in the comments are suggested.
+            let by_members = threads.iter().flat_map(|it| &it.comments).filter(|it| it.author.id.is_some());
+            self.drafts.names.replace(by_members.filter_map(|it| it.author.name.clone()).collect());
         }
         self.status_bar.set_pending_comments(store.unsent(&open.id).len());
         self.count.set_label(&count.to_string());
@@ -380,78 +452,45 @@ impl Comments {
         let (role, unsent) = (open.status.access.role, store.unsent(&open.id));
         let (refused, waiting): (Vec<_>, Vec<_>) = unsent.into_iter().partition(|it| it.refusal.is_some());
         let card = |thread: Thread| {
-            let place = if thread.state == ThreadState::Open { places.next().flatten() } else { None };
+            let place = if is_marked(&thread) { places.next().flatten() } else { None };
             let is_waiting = waiting.iter().any(|it| it.thread() == thread.id);
-            Card::new(thread, place, is_waiting, role)
+            let is_active = open.active.as_ref() == Some(&thread.id);
+            if is_active && role >= AccessRole::Comment {
+                self.drafts.open(&open.id, &thread, None);
+            }
+            let composers =
+                self.drafts.of(&open.id).into_iter().filter(|it| it.thread.id == thread.id).collect();
+            Card { thread, place, is_waiting, is_active, role, composers }
         };
         self.list.update_buttons(role >= AccessRole::Comment, open.kind == DocumentKind::Text);
         self.list.show(threads.into_iter().map(card).collect(), refused);
     }
 
-    /// Sends pending commands and fetches other users' comments.
-    fn sync(self: &Rc<Self>) {
-        let Some(store) = self.store() else { return };
-        if self.syncing.replace(Some(true)).is_some() {
-            return;
+    /// Moves the Comment button and the cards to their lines.
+    fn align(&self) {
+        let Some(open) = &*self.open.borrow() else { return };
+        let page = self.flap.content().filter(|_| open.status.access.role >= AccessRole::Comment);
+        let point = page.and_then(|it| open.subject.beside_selection(&it)).map(|(x, y)| (x as i32, y as i32));
+        self.offer.set_visible(point.is_some());
+        if let Some((x, y)) = point.filter(|it| *it != (self.offer.margin_start(), self.offer.margin_top())) {
+            self.offer.set_margin_start(x);
+            self.offer.set_margin_top(y);
         }
-        let this = Rc::clone(self);
-        self.requests.set(Some(relm4::spawn_local(async move {
-            while this.syncing.replace(Some(false)) == Some(true) {
-                this.send(&store).await;
-                this.read(&store).await;
-            }
-            this.syncing.set(None);
-        })));
+        if self.flap.reveals_flap() {
+            let writing = self.drafts.focused().is_some_and(|it| open.active.as_ref() == Some(&it.thread.id));
+            let beside = (!self.flap.is_folded()).then_some(&*open.subject);
+            self.list.align(beside, open.active.as_deref(), writing);
+        }
     }
+}
 
-    fn retry(self: &Rc<Self>) {
-        let is_stale = self.open.borrow().as_ref().is_some_and(|open| !open.is_current);
-        if is_stale || self.store().is_some_and(|store| store.has_pending()) {
-            self.sync();
-        }
-    }
-
-    async fn send(&self, store: &Rc<CommentStore>) {
-        while let Some((sent, outcome)) = store.send_next().await {
-            match outcome {
-                Ok(thread) => self.update_if_current(store, &sent.document, |open| {
-                    let at = open.threads.iter().position(|it| it.id == sent.thread());
-                    open.threads
-                        .splice(at.map_or(open.threads.len()..open.threads.len(), |at| at..at + 1), thread);
-                }),
-                Err(why) => {
-                    (self.notify)(tr!("Couldn’t save your comment. {why}", why));
-                    self.draw();
-                }
-            }
-        }
-    }
-
-    async fn read(&self, store: &Rc<CommentStore>) {
-        let online = |open: &&DocumentThreads| open.status.connection == ConnectionStatus::Online;
-        let open = self.open.borrow().as_ref().filter(online).map(|it| (it.id.clone(), it.revision.clone()));
-        let (Some((id, known)), name) = (open, self.name.borrow().clone()) else { return };
-        let list = store.read(&id, &name, &known).await;
-        if let Some(open) = self.open.borrow_mut().as_mut().filter(|open| open.id == id) {
-            open.is_current = list.is_ok();
-        }
-        // The status bar reports a lost connection.
-        if let Ok(ThreadList { revision, threads: Some(threads) }) = list {
-            self.update_if_current(store, id.as_str(), |open| {
-                (open.revision, open.threads) = (revision, threads)
-            });
-        }
-    }
-
-    /// Applies a response, unless the user has since switched documents or servers.
-    fn update_if_current(
-        &self,
-        from: &Rc<CommentStore>,
-        document: &str,
-        change: impl FnOnce(&mut DocumentThreads),
-    ) {
-        let is_here = self.store().is_some_and(|store| Rc::ptr_eq(&store, from));
-        self.open.borrow_mut().as_mut().filter(|open| is_here && open.id.as_str() == document).map(change);
-        self.draw();
-    }
+fn offer_button(act: &IntentHandler) -> gtk::Button {
+    let button = icon_button(ICON, tr("Comment on selection"));
+    button.set_css_classes(&["circular", "comment-offer"]);
+    button.set_halign(gtk::Align::Start);
+    button.set_valign(gtk::Align::Start);
+    button.set_can_focus(false);
+    button.set_visible(false);
+    card::connect_intent(&button, act, Intent::Begin(false));
+    button
 }

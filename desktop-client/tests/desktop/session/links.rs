@@ -70,7 +70,7 @@ fn https_link_requires_trusted_ca() {
     ana.insert(0, "encrypted");
     SessionClient::open(&backend, "Ben", &[&link]).wait_text("encrypted");
     SessionClient::open(&backend, "Carla", &[&encrypted]).wait_banner(&format!(
-        "localhost:{port} is not trusted: its certificate is signed by an authority that this computer does \
-         not know. If it is yours, start with --tls-ca-cert FILE."
+        "localhost:{port} is not trusted: its certificate is signed by an unknown authority. \
+         To trust your own certificate authority, start the app with --tls-ca-cert FILE."
     ));
 }

@@ -88,7 +88,7 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .route("/recent/{*id}", put(documents::shortcuts::opened))
         .route("/copies/{*id}", post(documents::shortcuts::copy))
         .route("/trash", get(documents::trash::list))
-        .route("/trash/{id}", delete(documents::trash::purge))
+        .route("/trash/{id}", delete(documents::trash::purge).get(documents::trash::status))
         .route("/trash/{id}/restore", post(documents::trash::restore))
         .route("/webhooks", get(operations::webhooks::list).post(operations::webhooks::add))
         .route("/webhooks/{id}", delete(operations::webhooks::remove))

@@ -171,7 +171,7 @@ async fn check_cluster(client: &ClientConfig) -> Vec<(&'static str, Finding)> {
             "Start that machine and check its network. If it is permanently lost, run `leave --dead NAME`.",
         ),
         Some(risk) if machines.len() < MACHINES_FOR_FAILOVER => {
-            Advice(risk, "To add machines, see docs/HOSTING.md.")
+            Advice(risk, "To add machines, see docs/hosting/cluster.md.")
         }
         Some(risk) => Fault(
             risk,

@@ -1,4 +1,4 @@
-//! `rustidocs-server backup` and `restore` (`docs/BACKUP.md`). An archive is a zip file:
+//! `rustidocs-server backup` and `restore` (`docs/hosting/backup.md`). An archive is a zip file:
 //!
 //! | name | content |
 //! |---|---|

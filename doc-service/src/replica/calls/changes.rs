@@ -21,7 +21,7 @@ use shared::protocol::StateVector;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 
 use super::versions::{content, history};
-use super::{Problem, sheet_changes};
+use super::{Problem, markdown_changes, sheet_changes};
 use crate::auth::Claims;
 use crate::room::save::load::{self, EncodedDocument};
 use crate::service::Service;
@@ -60,6 +60,7 @@ pub async fn changes(
         false => after.update.clone(),
     };
     let held = (turn, service.memory.reserve_copy(2 * after.weight).await?);
+    let is_markdown = rustidocs_markdown::is_markdown(&meta.title);
     let compare = move || {
         let (_held, mut authors) = (held, BTreeMap::from([(Author::default(), 0)]));
         let authorship = authorship(&stretch, from, None, |author| {
@@ -72,6 +73,9 @@ pub async fn changes(
         })
         .map_err(Problem::corrupt)??;
         changes.runs.retain(|run| before.is_some() || run.change != DiffKind::Removed);
+        if is_markdown {
+            changes.runs = markdown_changes::separate_lines(&changes.runs);
+        }
         Ok(with_authors(changes, authors))
     };
     task::spawn_blocking(compare).await.map_err(Problem::corrupt)?
@@ -201,7 +205,10 @@ fn with_authors(mut changes: Changes, numbers: BTreeMap<Author, usize>) -> Chang
             changes.authors.len() - 1
         });
     }
-    let name = |it: &Contributor| Collaborator::new(it.author.name.as_deref().unwrap_or_default(), None);
+    let name = |it: &Contributor| {
+        Collaborator::new(it.author.name.as_deref().unwrap_or_default(), None)
+            .identified_by(it.author.id.as_deref(), it.author.link.as_deref())
+    };
     let mut people: Vec<Collaborator> = changes.authors.iter().map(name).collect();
     assign_distinct_colors((0..).zip(&mut people).collect());
     changes.authors.iter_mut().zip(people).for_each(|(author, person)| author.color = person.color);

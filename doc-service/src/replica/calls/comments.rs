@@ -183,7 +183,9 @@ fn owner(meta: &Meta) -> Option<&str> {
 impl From<CommentError> for Problem {
     fn from(error: CommentError) -> Problem {
         match error {
-            CommentError::Role(_) => Problem::new(StatusCode::FORBIDDEN, "forbidden", error),
+            CommentError::Role(_) | CommentError::NotAuthor => {
+                Problem::new(StatusCode::FORBIDDEN, "forbidden", error)
+            }
             CommentError::Invalid(_) => Problem::invalid(error),
             CommentError::TooLong => Problem::too_large(error),
             CommentError::Conflict(_) => Problem::new(StatusCode::CONFLICT, "conflict", error),

@@ -1,5 +1,5 @@
-//! Reads and writes for API clients that do not use Yjs (`docs/API.md`). HTTP and `docs:control` only turn
-//! their requests into a [`ApiCall`].
+//! Reads and writes for API clients that do not use Yjs (`docs/building/http-api.md`). HTTP and
+//! `docs:control` only turn their requests into a [`ApiCall`].
 //!
 //! Reads use the document's replica. Writes use a scratch copy, which is discarded when a call fails halfway:
 //! that makes them all or nothing.
@@ -20,6 +20,7 @@ pub mod changes;
 mod commands;
 pub mod comments;
 pub mod excerpts;
+mod markdown_changes;
 pub(super) mod queue;
 mod read_marks;
 pub mod reads;

@@ -1,4 +1,5 @@
-//! The events of a document: first its content, then each change with its author (`docs/API.md`).
+//! The events of a document: first its content, then each change with its author
+//! (`docs/building/http-api.md`).
 //!
 //! The replica takes a snapshot after each edit. Each event is encoded once for all followers, and a follower
 //! that reads too slowly is disconnected without affecting the others.

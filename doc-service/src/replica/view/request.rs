@@ -39,6 +39,7 @@ pub enum ViewRequest {
     Person {
         name: String,
         color: Option<String>,
+        device: Option<String>,
         locale: Option<String>,
         year: Option<i32>,
         #[serde(default)]

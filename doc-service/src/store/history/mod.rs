@@ -1,4 +1,4 @@
-//! Document history: versions and the trash (`docs/VERSIONS.md`, `docs/decisions/history.md`).
+//! Document history: versions and the trash (`docs/using/history.md`, `docs/decisions/history.md`).
 //!
 //! The history is a document's permanent log: every edit with its time and author. A version is a position in
 //! it. A save that trims the log moves the entries to an adjacent hash in the same transaction, and from

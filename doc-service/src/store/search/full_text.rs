@@ -5,11 +5,14 @@ use std::fmt;
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
+use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::ListedDocument;
 use rustidocs_document::catalog::search::normalize;
+use rustidocs_markdown::{is_markdown, plain_text};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
 use rustidocs_search::{WordIndex, words};
+use rustidocs_sheet::exchange::csv::unescape_formula;
 use shared::limits::SEARCH_TEXT_BYTES_MAX;
 use shared::names::DocumentId;
 
@@ -90,8 +93,34 @@ pub(super) async fn add_excerpt(
     query: &str,
 ) -> Result<(), CatalogError> {
     let (text, query) = (text(client, &listed.meta.id).await?, query.to_owned());
-    listed.excerpt = task::spawn_blocking(move || excerpt(&text, &query)).await.map_err(search_error)?;
+    let readable: fn(&str) -> String = match listed.meta.kind {
+        DocumentKind::Sheet => csv_to_text,
+        DocumentKind::Text if is_markdown(&listed.meta.title) => plain_text,
+        DocumentKind::Text => str::to_owned,
+    };
+    listed.excerpt =
+        task::spawn_blocking(move || excerpt(&readable(&text), &query)).await.map_err(search_error)?;
     Ok(())
+}
+
+/// Unquotes CSV, and separates its cells with tabs.
+fn csv_to_text(csv: &str) -> String {
+    let (mut text, mut cell, mut is_quoted) = (String::new(), String::new(), false);
+    // Each of several sheets starts with `# Name`.
+    let csv = csv.strip_prefix("# ").map_or_else(|| csv.to_owned(), |rest| rest.replace("\n\n# ", "\n"));
+    let mut chars = csv.chars().peekable();
+    while let Some(next) = chars.next() {
+        match next {
+            '"' if is_quoted && chars.next_if_eq(&'"').is_some() => cell.push('"'),
+            '"' => is_quoted = !is_quoted,
+            ',' | '\n' if !is_quoted => {
+                text.extend([unescape_formula(&cell), if next == ',' { "\t" } else { "\n" }]);
+                cell.clear();
+            }
+            _ => cell.push(next),
+        }
+    }
+    text + unescape_formula(&cell)
 }
 
 async fn text(client: &Client, id: &DocumentId) -> Result<String, ClientError> {
@@ -124,8 +153,9 @@ fn excerpt(text: &str, query: &str) -> Option<String> {
     let start = ends.position(|end| end > folded_at)?.saturating_sub(EXCERPT_CHARS.0);
     let mut letters = line.chars().skip(start);
     let cut: String = letters.by_ref().take(EXCERPT_CHARS.1).collect();
+    let cells: Vec<_> = cut.split('\t').map(str::trim).filter(|cell| !cell.is_empty()).collect();
     let dots = |is_cut| if is_cut { "…" } else { "" };
-    Some(format!("{}{}{}", dots(start > 0), cut.trim(), dots(letters.next().is_some())))
+    Some(format!("{}{}{}", dots(start > 0), cells.join(" · "), dots(letters.next().is_some())))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Webhooks: outgoing requests when a document is created, changed or deleted (`docs/API.md`).
+//! Webhooks: outgoing requests when a document is created, changed or deleted (`docs/building/http-api.md`).
 //!
 //! Webhooks and their pending messages are stored in the cluster, so messages survive restarts and any
 //! service can deliver them. Delivery is at least once.

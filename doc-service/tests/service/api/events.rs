@@ -1,4 +1,4 @@
-//! Change notifications for API clients without Yjs: events and webhooks (`docs/API.md`).
+//! Change notifications for API clients without Yjs: events and webhooks (`docs/building/http-api.md`).
 
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::net::TcpStream;

@@ -1,4 +1,4 @@
-//! API reads and writes over plain HTTP: `docs/API.md`.
+//! API reads and writes over plain HTTP: `docs/building/http-api.md`.
 
 mod changes;
 mod control;
@@ -59,8 +59,10 @@ fn guide_commands_print_documented_output() {
     let cluster = Cluster::ours(3, 0);
     let objects = new_object_store(cluster.dir().path());
     let stage = ServiceFixture::on(cluster, &["--objects", &objects]);
-    let guide =
-        concat!(include_str!("../../../../docs/API.md"), include_str!("../../../../docs/VERSIONS.md"));
+    let guide = concat!(
+        include_str!("../../../../docs/building/http-api.md"),
+        include_str!("../../../../docs/using/history.md")
+    );
     let blocks = |language: &str| -> Vec<&str> {
         let fenced = guide.split("```").skip(1).step_by(2);
         fenced.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()

@@ -31,6 +31,10 @@ fn suggestion_is_applied_once_and_only_by_a_writer() {
     for commenter in [&guest, &cleo] {
         for (request, body) in [
             (post(&id), json!({ "do": "accept", "thread": "tea" })),
+            (
+                post(&id),
+                json!({ "do": "edit", "name": "Al", "thread": "tea", "comment": "tea", "text": "!" }),
+            ),
             (format!("POST /documents/{id}/edits"), json!([{ "do": "append", "text": "!" }])),
             (format!("PATCH /documents/{id}"), json!({ "title": "Mine" })),
             (format!("GET /documents/{id}/versions"), NULL),
@@ -76,6 +80,16 @@ fn threads_track_awaited_replies_and_commands_are_idempotent() {
         assert_eq!((&thread["state"], thread["comments"].as_array().unwrap().len()), (&json!("open"), 2));
     }
     assert_eq!(waiting(), [1, 0, 0]);
+    let edit = |text| json!({ "do": "edit", "thread": "a", "comment": "b", "text": text });
+    for (user, text, status) in [(&ana, "Red.", 403), (&root, "Red.", 403), (&ben, "Red, @Ana.", 200)] {
+        assert_eq!(user.try_request(&post(&id), edit(text)).status, status);
+    }
+    assert_ne!(ben.try_request(&post(&id), edit(" ")).status, 200);
+    let edited = threads(&ana, &id, "comments")[0][1].take();
+    assert_eq!(
+        json!([edited["text"], edited["edited"], edited["may_edit"], edited["mentions"][0]["name"]]),
+        json!(["Red, @Ana.", true, NULL, "Ana"])
+    );
     let revision = ana.get(&format!("/documents/{id}/comments"))["revision"].take();
     let known = format!("/documents/{id}/comments?known={}", revision.as_str().unwrap());
     assert_eq!(ana.get(&known)["threads"], NULL);
@@ -136,6 +150,7 @@ fn guest_reviews_in_the_browser_even_during_outage() {
     let id = root.create_text("Plan", "We meet on Monday.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     let guest = root.create_link(&id, json!({ "role": "comment" }));
+    root.add_member("Rosa", "write");
     let mut people = Yjs::run(&["comments.mjs", &stage.address()]);
     people.call("open", json!({ "id": id, "guest": guest.token, "writer": root.token }));
     stage.service.kill();
@@ -143,6 +158,7 @@ fn guest_reviews_in_the_browser_even_during_outage() {
     stage.service.start();
     people.call("accept", json!({}));
     assert_eq!(root.read(&id), "We meet on Sunday.");
+    people.call("discuss", json!({}));
     people.call("commentOnCell", json!({}));
     assert_eq!(threads(&root, "shop", "place"), json!([{ "cell": "Sheet1!B2" }]));
     assert_eq!(people.call("faults", json!({})), json!([]));

@@ -15,11 +15,12 @@ fn titles(user: &TestUser, query: &str) -> Vec<Value> {
 fn search_ignores_word_order_and_respects_permissions() {
     let (mut stage, root) = stage(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
-    let id = ana.create_text("Minutes", "The budget of the café was approved.");
+    let id = ana.create_text("Minutes", "> The **budget** of the [café](https://example.org) was approved.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop", "title": "Shop" }));
-    root.request("PUT /documents/shop/values/A1", json!({ "values": [["Budget", 3]] }));
+    root.request("PUT /documents/shop/values/A1", json!({ "values": [["Budget, \"final\"", null, 3]] }));
     wait::until("both are found", || titles(&ana, "search=budget") == ["Shop", "Minutes"]);
     assert_eq!(titles(&ben, "search=budget"), ["Shop"]);
+    assert_eq!(ben.get("/documents?search=budget")["documents"][0]["excerpt"], "Budget, \"final\" · 3");
     let found = ana.get("/documents?search=approv+CAFE+minutes")["documents"].take();
     assert_eq!(
         [&found[0]["excerpt"], &found[0]["changed_by"]],

@@ -1,4 +1,4 @@
-//! Versions and the trash: `docs/VERSIONS.md`.
+//! Versions and the trash: `docs/using/history.md`.
 
 use std::path::Path;
 
@@ -151,7 +151,14 @@ fn undelete_restores_owner_and_versions_but_not_links() {
     let (named, guest) =
         (ana.name_version(&id, "First"), ana.create_link(&id, json!({ "role": "admin", "name": "Eve" })));
     ana.append(&id, " two");
+    let cleo = root.add_member("Cleo", "write");
+    ana.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &cleo.id: "read" } }));
     guest.request(&format!("DELETE /documents/{id}"), NULL);
+    let status = |user: &TestUser, id: &str| user.try_request(&format!("GET /trash/{id}"), NULL).json();
+    assert_eq!(status(&ana, &id), json!({ "title": "Diary", "can_restore": true }));
+    assert_eq!(status(&cleo, &id), json!({ "title": "Diary", "can_restore": false }));
+    assert_eq!(status(&ben, &id), status(&ben, "never-existed"));
+    assert_eq!(cleo.try_request(&format!("POST /trash/{id}/restore"), NULL).status, 404);
     assert_eq!(ana.get("/trash")["documents"][0]["by"]["name"], "Eve");
     assert_eq!(ben.get("/trash")["documents"], json!([]));
     assert_eq!(ben.try_request(&format!("POST /trash/{id}/restore"), NULL).status, 404);
@@ -210,4 +217,19 @@ async fn store_outage_allows_editing_and_deletes_nothing() {
     std::fs::rename(folder.path().join("away"), &objects).unwrap();
     assert_eq!(user.get(&format!("{named}?as=text")), "one two");
     assert!(!user.get("/healthz")["versions"].as_str().unwrap().contains("unavailable"));
+}
+
+#[test]
+fn diff_replaces_whole_lines_only_where_markup_would_break() {
+    let (_stage, root) = stage(&[]);
+    let id = root.create_text("Plan", "- [ ] task\n\n- on Monday\n\n| tea | 3 |");
+    let named = root.name_version(&id, "Draft");
+    let edits = [("[ ]", "[x]"), ("Monday", "Friday"), ("| 3", "| 5")]
+        .map(|(find, with)| json!({ "do": "replace", "find": find, "with": with }));
+    root.request(&format!("POST /documents/{id}/edits"), json!(edits));
+    let path =
+        format!("/documents/{id}/versions/current/changes?since={}", named.rsplit('/').next().unwrap());
+    let texts = root.list_field(&path, "runs", "text");
+    assert_eq!(texts[..2], ["- [ ] task\n", "- [x] task\n"]);
+    assert_eq!(texts[2..], ["\n- on ", "Monday", "Friday", "\n\n", "| tea | 3 |\n", "| tea | 5 |"]);
 }

@@ -1,4 +1,4 @@
-//! Archives and corrupt files: `docs/BACKUP.md`.
+//! Archives and corrupt files: `docs/hosting/backup.md`.
 
 use std::io::Read;
 use std::path::Path;

@@ -46,7 +46,7 @@ impl Deployment {
     fn scale_to_three() -> Deployment {
         let servers = Servers::new(4);
         let ([start], [link], [copy, first, ..]) =
-            (commands("Start"), commands("Let people in"), commands::<5>("Grow"));
+            (commands("Start"), commands("Invite users"), commands::<5>("Add machines"));
         let mut alone = servers.serve(0, &start);
         let link = servers.run(&link.replace("write", "admin"));
         let (token, runtime) = (link.split_once('#').unwrap().1.to_owned(), Runtime::new().unwrap());
@@ -92,7 +92,7 @@ impl Deployment {
     }
 
     fn join_command(&self, inviter: u8) -> String {
-        let [_, _, invite, join, _] = commands("Grow");
+        let [_, _, invite, join, _] = commands("Add machines");
         join.replace("INVITATION", &self.servers.try_run(inviter, &invite).unwrap())
     }
 
@@ -121,7 +121,7 @@ impl Deployment {
 
     /// Waits until `doctor` prints this string on a machine.
     fn wait_for_doctor(&self, machine: u8, words: &str) {
-        let (deadline, [.., doctor]) = (Instant::now() + 3 * wait::TIMEOUT, commands::<5>("Grow"));
+        let (deadline, [.., doctor]) = (Instant::now() + 3 * wait::TIMEOUT, commands::<5>("Add machines"));
         loop {
             let (Ok(said) | Err(said)) = self.servers.try_run(machine, &doctor);
             if said.contains(words) {

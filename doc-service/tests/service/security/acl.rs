@@ -1,4 +1,4 @@
-//! Tests the service with the ACL user from `docs/USERS.md`.
+//! Tests the service with the ACL user from `docs/hosting/acl.md`.
 
 use rustidocs_runtime::testing::{BlockingConnection, Cluster, Service, TestNode};
 use serde_json::json;
@@ -9,7 +9,7 @@ use crate::support::ws::Ws;
 
 /// Returns the user's name and rules from the guide.
 fn documented_acl_user() -> Vec<&'static str> {
-    let (_, rest) = include_str!("../../../../docs/USERS.md").split_once("    user rustidocs").unwrap();
+    let (_, rest) = include_str!("../../../../docs/hosting/acl.md").split_once("    user rustidocs").unwrap();
     let (rules, _) = rest.split_once("\n\n").unwrap();
     std::iter::once("rustidocs").chain(rules.split_whitespace()).collect()
 }

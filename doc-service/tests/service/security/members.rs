@@ -1,4 +1,4 @@
-//! Members, owners, sessions and the audit log: `docs/MEMBERS.md`.
+//! Members, owners, sessions and the audit log: `docs/using/sharing.md`.
 
 use std::time::{Duration, Instant};
 

@@ -225,6 +225,7 @@ fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     ] {
         add(&request, body, &[(&ben.token, 403, "admin role"), (&owner, 403, elsewhere)]);
     }
+    add("GET /trash/gone", &null, &[(&owner, 404, "your trash")]);
     add("GET /trash", &null, &[]);
     add("GET /members", &null, &[(&owner, 403, elsewhere)]);
     add("GET /audit", &null, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);

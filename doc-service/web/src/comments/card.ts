@@ -1,13 +1,14 @@
 // Panel cards for threads and rejected commands.
 
-import type { Author, Comment, Role, Thread } from '../generated/http'
+import type { AccessRole, Author, Comment, Thread } from '../generated/http'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
-import { type Child, h } from '../ui/dom'
-import { menuButton } from '../ui/menu'
+import { type Child, h, setAttribute } from '../ui/dom'
+import { type MenuItem, menuButton } from '../ui/menu'
 import { formatMinute } from '../ui/time'
+import type { Composer } from './composer'
 import type { Action, Anchor } from './thread'
-import { quoteOf } from './thread'
+import { isDraft, quoteOf } from './thread'
 import type { UnsentAction } from './unsent'
 
 const words = messages.comments
@@ -15,17 +16,19 @@ const words = messages.comments
 /** The data shown on a card. */
 export interface Card {
   thread: Thread
-  /** The location, minus the text offset, which changes on every keystroke. */
-  place: Omit<Anchor, 'at'> | undefined
+  place: Anchor | undefined
+  isActive: boolean
+  composers: Composer[]
   /** True if it has an unsaved command. */
   isWaiting: boolean
-  role: Role
+  role: AccessRole
 }
 
 /** Handlers for a card's buttons. */
 export interface Handlers {
-  reveal: (thread: Thread) => void
-  reply: (thread: Thread) => void
+  reveal: (id: string) => void
+  activate: (id: string) => void
+  edit: (thread: string, comment: Comment) => void
   send: (action: Action) => void
 }
 
@@ -33,31 +36,64 @@ export const button = (label: string, onclick: () => void): HTMLButtonElement =>
 
 export const row = (...children: Child[]): HTMLElement => h('div', { class: 'comment-row' }, ...children)
 
-export function cardOf(card: Card, on: Handlers): HTMLElement {
-  const { thread, place, isWaiting, role } = card
-  const { suggestion } = thread
-  const quote = [place?.cell, quoteOf(thread.anchor)].filter(Boolean).join('\u2002')
-  const states = [stateOf(card), isWaiting && words.unsent]
-  const actionButton = (name: 'resolve' | 'reopen' | 'accept' | 'reject'): HTMLElement =>
-    button(words[name], () => on.send({ do: name, thread: thread.id }))
-  return h(
-    'article',
-    { class: 'comment-card' },
-    h(
-      'button',
-      { type: 'button', class: 'comment-quote', 'aria-label': words.goTo(quote), onclick: () => on.reveal(thread) },
-      h('span', {}, quote),
-    ),
-    suggestion !== undefined &&
-      h('p', { class: 'comment-suggestion' }, suggestion === '' ? words.deleteWords : `${words.replaceWith}: ${suggestion}`),
-    ...thread.comments.map(comment => commentOf(thread, comment, on)),
-    ...states.map(state => state && h('p', { class: 'comment-state' }, state)),
-    role !== 'read' &&
-      row(
-        button(words.reply, () => on.reply(thread)),
-        ...decisions(card).map(actionButton),
-      ),
-  )
+/** Sets an element's children without moving the focused one, which would blur it. */
+export function arrange(parent: HTMLElement, children: HTMLElement[]): void {
+  for (const old of [...parent.children]) if (!children.includes(old as HTMLElement)) old.remove()
+  let next = parent.firstElementChild
+  for (const child of children) {
+    if (child !== next && !child.contains(document.activeElement)) parent.insertBefore(child, next)
+    next = child.nextElementSibling
+  }
+}
+
+/** A thread's card. Updates replace only the parts that changed, so focus and selection are preserved. */
+export class CardView {
+  readonly element: HTMLElement
+  /** Rendered parts, keyed by their content as JSON. */
+  private parts = new Map<string, HTMLElement>()
+
+  constructor(
+    private readonly id: string,
+    private readonly on: Handlers,
+  ) {
+    const onclick = ({ target }: Event): void => {
+      if ((target as Element).closest('button') === null) on.activate(id)
+    }
+    this.element = h('article', { class: 'comment-card', onclick })
+  }
+
+  update(card: Card): void {
+    const [{ thread, place, composers }, id, on, known] = [card, this.id, this.on, this.parts]
+    const children = new Set<HTMLElement>()
+    this.parts = new Map()
+    const add = (content: unknown, create: () => HTMLElement): void => {
+      const key = JSON.stringify(content)
+      children.add(this.parts.set(key, known.get(key) ?? create()).get(key)!)
+    }
+    const paragraph = (kind: string, text: string | false | undefined, owner = id): void => {
+      if (text) add([kind, text, owner], () => h('p', { class: `comment-${kind}` }, text))
+    }
+    const quote = [place?.cell, quoteOf(thread.anchor)].filter(Boolean).join('\u2002')
+    const [{ suggestion }, actions] = [thread, decisions(card)]
+    const buttons = (): HTMLElement[] => actions.map(name => button(words[name], () => on.send({ do: name, thread: id })))
+    const link = { type: 'button', class: 'comment-quote', 'aria-label': words.goTo(quote), onclick: () => on.reveal(id) }
+    add([quote, actions], () => row(h('button', link, h('span', {}, quote)), ...(suggestion == null ? buttons() : [])))
+    if (suggestion != null && !isDraft(thread))
+      paragraph('suggestion', suggestion === '' ? words.deleteWords : `${words.replaceWith}: ${suggestion}`)
+    for (const comment of thread.comments) {
+      add(comment, () => byline(id, comment, on))
+      const editor = composers.find(it => it.edited?.id === comment.id)
+      if (editor === undefined) paragraph('text', comment.text, comment.id)
+      else children.add(editor.element)
+      paragraph('mentions', comment.mentions && words.mentions(comment.mentions.map(nameOf).join(', ')), comment.id)
+    }
+    paragraph('state', stateOf(card))
+    paragraph('state', card.isWaiting && words.unsent)
+    if (suggestion != null && actions.length > 0) add(actions, () => row(...buttons()))
+    for (const { element } of composers) children.add(element)
+    arrange(this.element, [...children])
+    setAttribute(this.element, 'aria-current', card.isActive && 'true')
+  }
 }
 
 /** Builds the card for a rejected command, with everything the user wrote. */
@@ -72,19 +108,18 @@ export function rejectedCard({ command, refusal = '' }: UnsentAction, retry: () 
   )
 }
 
-function commentOf(thread: Thread, { id, author, time, text, mentions, may_delete }: Comment, on: Handlers): HTMLElement {
-  const label = id === thread.id ? words.deleteThread : words.deleteComment
-  const run = (): void => on.send({ do: 'delete', thread: thread.id, comment: id })
-  return h(
-    'div',
-    {},
-    row(
-      h('b', {}, nameOf(author)),
-      time > 0 && h('time', {}, formatMinute(time)),
-      may_delete === true && menuButton(words.about, () => [{ label, icon: 'trash', isDangerous: true, run }]),
-    ),
-    h('p', {}, text),
-    mentions !== undefined && h('p', { class: 'comment-mentions' }, words.mentions(mentions.map(nameOf).join(', '))),
+function byline(thread: string, comment: Comment, on: Handlers): HTMLElement {
+  const { id, author, time, edited } = comment
+  const items: MenuItem[] = []
+  if (comment.may_edit) items.push({ label: words.edit, run: () => on.edit(thread, comment) })
+  if (comment.may_delete) {
+    const label = id === thread ? words.deleteThread : words.deleteComment
+    items.push({ label, isDangerous: true, run: () => on.send({ do: 'delete', thread, comment: id }) })
+  }
+  const when = [time > 0 && formatMinute(time), edited && words.edited].filter(Boolean).join(' · ')
+  return row(
+    h('div', { class: 'comment-author' }, h('b', {}, nameOf(author)), h('time', {}, when)),
+    items.length > 0 && menuButton(words.about, () => items),
   )
 }
 
@@ -94,7 +129,9 @@ function stateOf({ thread: { state, closed_by: by, anchor }, place }: Card): str
   return place.changed === true && words.changed
 }
 
-function decisions({ thread: { state, suggestion }, place, role }: Card): Array<'resolve' | 'reopen' | 'accept' | 'reject'> {
+function decisions({ thread, place, role }: Card): Array<'resolve' | 'reopen' | 'accept' | 'reject'> {
+  const { state, suggestion } = thread
+  if (role === 'read' || isDraft(thread)) return []
   if (state === 'accepted' || (suggestion !== undefined && !roleCanWrite(role))) return []
   if (state !== 'open') return ['reopen']
   if (suggestion === undefined) return ['resolve']

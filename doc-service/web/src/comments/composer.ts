@@ -1,109 +1,154 @@
-// The input below the threads for writing a comment, suggestion or reply. Its text is kept until sent or
-// canceled.
+// The input inside a card for one comment, suggestion, reply or edit. Its text is kept until sent or canceled.
 
-import type { CommentAnchor } from '../generated/http'
+import type { Comment, Thread } from '../generated/http'
 import { messages } from '../messages'
-import { h, notify } from '../ui/dom'
-import { menuButton } from '../ui/menu'
-import { row } from './card'
-import type { Action } from './thread'
-import { quoteOf } from './thread'
+import { randomId } from '../random'
+import { fill, h, setAttribute } from '../ui/dom'
+import { button, row } from './card'
+import { completions } from './mentions'
+import { type Action, isDraft, quoteOf } from './thread'
 
 const words = messages.comments
 
-/** The user's draft. A reply includes its thread id. */
-export interface Draft {
-  anchor: CommentAnchor
-  suggests?: boolean
-  thread?: string
+export interface ComposerHandlers {
+  /** Returns the names to suggest for mentions. */
+  names: () => string[]
+  /** Returns false if it rejects the command. */
+  send: (action: Action) => boolean
+  close: (composer: Composer) => void
 }
 
 export class Composer {
-  /** Names suggested for mentions. */
-  private names: string[] = []
-  private draft: Draft | undefined
-  private readonly quote = h('span')
-  private readonly caption = h('span')
-  private readonly suggestion = h('textarea', { rows: 2 })
-  private readonly suggesting = h('label', { class: 'field' }, words.replaceWith, this.suggestion)
-  private readonly text = h('textarea', { rows: 3 })
-  private readonly mention = menuButton(words.mention, () => this.names.map(label => ({ label, run: () => this.name(label) })))
+  private readonly suggestion: HTMLTextAreaElement | undefined
+  private readonly text: HTMLTextAreaElement
+  private readonly options = h('div', { id: randomId(), class: 'comment-names', role: 'listbox', 'aria-label': words.mention })
+  private readonly confirm: HTMLButtonElement
+  private readonly buttons: HTMLElement
+  private matches: string[] = []
+  private selected = 0
   readonly element: HTMLElement
 
-  /** `send` returns false if it rejects the command. */
+  /** Adds a comment to `thread`, or changes the `edited` one. */
   constructor(
-    private readonly send: (action: Action) => boolean,
-    private readonly onEnd: () => void,
+    private readonly on: ComposerHandlers,
+    readonly thread: Thread,
+    readonly edited?: Comment,
   ) {
-    this.mention.replaceChildren('@')
-    this.mention.hidden = true
-    const onkeydown = (event: KeyboardEvent): void => {
-      if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return
-      event.preventDefault()
-      this.submit()
-    }
+    this.text = h('textarea', {
+      rows: 1,
+      placeholder: this.isReply ? words.replyHint : words.commentHint,
+      'aria-label': this.isReply ? words.yourReply : words.yourComment,
+      'aria-autocomplete': 'list',
+      'aria-controls': this.options.id,
+      oninput: () => this.offer(completions(this.beforeCaret, on.names())),
+      onclick: () => this.offer([]),
+    })
+    this.text.value = edited?.text ?? ''
+    if (isDraft(thread) && thread.suggestion != null) this.suggestion = h('textarea', { rows: 1 }, thread.suggestion)
+    this.confirm = button(edited ? words.save : this.isReply ? words.reply : words.send, () => this.submit())
+    this.confirm.className = 'primary'
+    this.buttons = row(
+      button(messages.cancel, () => on.close(this)),
+      this.confirm,
+    )
     this.element = h(
       'div',
-      { class: 'comment-composer', hidden: true, onkeydown },
-      h('div', { class: 'comment-quote' }, this.quote),
-      this.suggesting,
-      h('label', { class: 'field' }, this.caption, this.text),
-      row(
-        this.mention,
-        h('button', { type: 'button', class: 'cancel', onclick: () => this.end() }, messages.cancel),
-        h('button', { type: 'button', class: 'primary', onclick: () => this.submit() }, words.send),
-      ),
+      { class: 'comment-composer', onkeydown: event => this.onKey(event), oninput: () => this.update() },
+      this.suggestion && h('label', { class: 'field' }, words.replaceWith, this.suggestion),
+      this.text,
+      this.options,
+      this.buttons,
     )
+    this.offer([])
+    this.update()
+  }
+
+  get isReply(): boolean {
+    return this.edited === undefined && !isDraft(this.thread)
   }
 
   get hasText(): boolean {
     return this.action() !== undefined
   }
 
-  offer(names: string[]): void {
-    this.names = names
-    this.mention.hidden = names.length === 0
+  get hasFocus(): boolean {
+    return this.element.contains(document.activeElement)
   }
 
-  begin(draft: Draft): void {
-    this.draft = draft
-    const { anchor, suggests = false, thread } = draft
-    notify(this.quote, quoteOf(anchor))
-    this.quote.parentElement!.hidden = quoteOf(anchor) === ''
-    notify(this.caption, thread === undefined ? words.yourComment : words.yourReply)
-    this.suggesting.hidden = !suggests
-    this.suggestion.value = quoteOf(anchor)
-    this.element.hidden = false
-    if (suggests) this.suggestion.select()
-    const first = suggests ? this.suggestion : this.text
-    first.focus()
+  focus(): void {
+    ;(this.suggestion ?? this.text).focus({ preventScroll: true })
+    this.suggestion?.select()
+    this.update()
+  }
+
+  private get beforeCaret(): string {
+    return this.text.value.slice(0, this.text.selectionStart)
   }
 
   /** Returns the command, unless there is nothing to send. */
   private action(): Action | undefined {
-    if (this.draft === undefined) return undefined
-    const [{ anchor, suggests, thread }, text] = [this.draft, this.text.value.trim()]
-    if (suggests && this.suggestion.value !== quoteOf(anchor))
-      return { do: 'add', anchor, text, suggestion: this.suggestion.value }
-    if (text === '') return undefined
-    return thread === undefined ? { do: 'add', anchor, text } : { do: 'reply', thread, text }
+    const [{ anchor, id: thread }, text, suggestion] = [this.thread, this.text.value.trim(), this.suggestion?.value]
+    if (suggestion !== undefined && suggestion !== quoteOf(anchor)) return { do: 'add', anchor, text, suggestion }
+    if (text === '' || text === this.edited?.text) return undefined
+    if (this.edited !== undefined) return { do: 'edit', thread, comment: this.edited.id, text }
+    return this.isReply ? { do: 'reply', thread, text } : { do: 'add', anchor, text }
   }
 
   private submit(): void {
     const action = this.action()
-    if (action !== undefined && this.send(action)) this.end()
+    if (action !== undefined && this.on.send(action)) this.on.close(this)
   }
 
-  private end(): void {
-    this.draft = undefined
-    this.text.value = ''
-    this.element.hidden = true
-    this.onEnd()
+  /** Enables the buttons, and grows the fields to fit their text. */
+  private update(): void {
+    this.confirm.disabled = !this.hasText
+    this.buttons.hidden = this.isReply && !this.hasText
+    for (const field of this.element.querySelectorAll('textarea')) {
+      const overflow = field.scrollHeight - field.clientHeight
+      if (overflow > 0) field.style.height = `${field.offsetHeight + overflow}px`
+    }
   }
 
-  private name(name: string): void {
-    const { value, selectionStart: from, selectionEnd: to } = this.text
-    this.text.setRangeText(`${/\S$/.test(value.slice(0, from)) ? ' ' : ''}@${name} `, from, to, 'end')
-    this.text.focus()
+  private onKey(event: KeyboardEvent): void {
+    if (event.isComposing) return
+    const [key, matches, selected] = [event.key, this.matches, this.selected]
+    const name = event.target === this.text ? matches[selected] : undefined
+    if (key === 'Enter' && (event.ctrlKey || event.metaKey)) this.submit()
+    else if (name && (key === 'Enter' || key === 'Tab')) this.complete(name)
+    else if (name && key === 'ArrowDown') this.offer(matches, (selected + 1) % matches.length)
+    else if (name && key === 'ArrowUp') this.offer(matches, (selected || matches.length) - 1)
+    else if (key === 'Escape' && !this.hasText) this.on.close(this)
+    else {
+      this.offer([])
+      return
+    }
+    event.preventDefault()
+  }
+
+  private offer(matches: string[], selected = 0): void {
+    this.matches = matches
+    this.selected = selected
+    const options = matches.map((name, index) =>
+      h(
+        'div',
+        {
+          id: `${this.options.id}-${index}`,
+          role: 'option',
+          'aria-selected': String(index === selected),
+          onmousedown: event => event.preventDefault(),
+          onclick: () => this.complete(name),
+        },
+        name,
+      ),
+    )
+    fill(this.options, ...options)
+    this.options.hidden = matches.length === 0
+    setAttribute(this.text, 'aria-activedescendant', options[selected]?.id)
+  }
+
+  private complete(name: string): void {
+    this.text.setRangeText(`${name} `, this.beforeCaret.lastIndexOf('@') + 1, this.text.selectionStart, 'end')
+    this.offer([])
+    this.update()
   }
 }

@@ -2,22 +2,25 @@
 //
 // - `subject.ts`: the panel's interface to a document or spreadsheet. `anchor.ts`: locates quotes.
 // - `thread.ts`: types. `threads.ts`: syncs with the service. `unsent.ts`: pending commands.
-// - `card.ts`: one thread. `composer.ts`: the comment input.
+// - `card.ts`: one thread. `composer.ts`: the comment input. `mentions.ts`: completes names.
+// - `margin.ts`: positions cards beside their lines.
 
 import { type DocumentInfo, request } from '../api'
 import { COMMENT_CHARS_MAX } from '../generated/constants'
-import type { Access, MemberList, Thread } from '../generated/http'
+import type { Access, Comment, MemberList, Thread } from '../generated/http'
 import { messages } from '../messages'
+import { randomId } from '../random'
 import type { Session } from '../session'
 import { h, isMac, notify, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { button, type Card, cardOf, type Handlers, rejectedCard, row } from './card'
-import { Composer } from './composer'
+import { arrange, button, CardView, type Handlers, rejectedCard, row } from './card'
+import { Composer, type ComposerHandlers } from './composer'
+import { stack } from './margin'
 import { review } from './subject'
 import type { Action } from './thread'
 import { quoteOf } from './thread'
 import { Threads } from './threads'
-import { discard, onlyInTab, push, put, threadOf, unsent, withUnsent } from './unsent'
+import { discard, onlyInTab, push, put, threadOf, type UnsentAction, unsent, withUnsent } from './unsent'
 
 const words = messages.comments
 
@@ -26,6 +29,12 @@ const CALM_MS = 400
 
 /** Number of threads shown initially and added by **Show more**. */
 const PAGE = 40
+
+/** Space between cards, in pixels. */
+const GAP = 8
+
+/** Matches while the panel is below the document, as in `comments.css`. */
+const NARROW = matchMedia('(max-width: 700px)')
 
 const FILTERS = {
   open: ({ state }: Thread) => state === 'open',
@@ -56,19 +65,52 @@ export class Comments {
   private readonly cards = h('div')
   private readonly empty = h('p', { class: 'quiet' }, words.empty)
   private readonly more = button(words.more, () => this.choose(this.filter, this.limit + PAGE))
-  private readonly composer = new Composer(
-    action => this.send(action),
-    () => this.root.dispatchEvent(new Event('writing')),
+  private readonly list = h('div', { class: 'comment-list' }, this.cards, this.empty, this.more)
+  private readonly offer = h(
+    'button',
+    {
+      type: 'button',
+      class: 'comment-offer',
+      hidden: true,
+      tabindex: -1,
+      title: words.beginHint,
+      onmousedown: event => event.preventDefault(),
+      onclick: () => this.begin(false),
+    },
+    icon('comment'),
   )
-  private readonly handlers: Handlers = {
-    reveal: thread => this.reveal(thread),
-    reply: ({ id, anchor }) => this.composer.begin({ anchor, thread: id }),
-    send: action => void this.send(action),
+  private readonly handlers: Handlers & ComposerHandlers = {
+    activate: id => this.draw(id),
+    reveal: id => {
+      const thread = this.listed.find(it => it.id === id)
+      if (thread !== undefined) review.subject?.reveal(thread)
+      this.draw(id)
+    },
+    edit: (id, comment) => {
+      const thread = this.listed.find(it => it.id === id)
+      if (thread !== undefined) this.write(thread, comment)
+    },
+    send: action => this.send(action),
+    names: () => this.names(),
+    close: composer => {
+      this.composers = this.composers.filter(it => it !== composer)
+      this.root.dispatchEvent(new Event('writing'))
+      this.draw()
+    },
   }
+  private readonly resized = new ResizeObserver(() => review.align())
   private readonly element: HTMLElement
   private readonly threads: Threads
-  /** Card elements, keyed by their content as JSON. */
-  private shown = new Map<string, HTMLElement>()
+  private composers: Composer[] = []
+  /** Member names, if the user can view them. */
+  private members: string[] | undefined
+  /** The threads that have cards, in order. */
+  private listed: Thread[] = []
+  private views = new Map<string, CardView>()
+  /** Cards of rejected commands, by id. */
+  private rejected = new Map<string, HTMLElement>()
+  /** The layout that the list last scrolled for. Until it changes, the user can scroll freely. */
+  private scrolledFor = ''
   private isShown = false
   private filter: Filter = 'open'
   private limit = PAGE
@@ -91,11 +133,12 @@ export class Comments {
     this.element = h(
       'aside',
       { class: 'comments', 'aria-label': words.title, hidden: true },
-      h('div', { class: 'comment-tools' }, me.role !== 'read' && beginning, row(...this.filters)),
+      h('div', { class: 'comment-tools' }, row(...this.filters)),
       this.problem,
-      h('div', { class: 'comment-list' }, this.cards, this.empty, this.more),
-      this.composer.element,
+      this.list,
+      me.role !== 'read' && h('div', { class: 'comment-tools' }, beginning),
     )
+    if (me.role !== 'read') root.after(this.offer)
     this.threads = new Threads(info, me, isRefused => (isRefused ? this.show(true) : this.draw()))
     let [timer, hasMoved] = [0, false]
     review.touch = (moves = false) => {
@@ -106,6 +149,15 @@ export class Comments {
         hasMoved = false
         this.draw()
       }, CALM_MS)
+    }
+    let frame = 0
+    review.align = () => {
+      if (frame !== 0) return
+      frame = requestAnimationFrame(() => {
+        frame = 0
+        this.placeOffer()
+        if (this.isShown) this.align()
+      })
     }
     review.begin = () => this.begin(false)
     addEventListener(
@@ -120,7 +172,7 @@ export class Comments {
       true,
     )
     addEventListener('beforeunload', event => {
-      if (onlyInTab.size > 0 || this.composer.hasText) event.preventDefault()
+      if (onlyInTab.size > 0 || this.composers.some(it => it.hasText)) event.preventDefault()
     })
     this.draw()
   }
@@ -136,9 +188,17 @@ export class Comments {
     if (!opens || !this.rights.team) return
     // Without the list, a name can still be typed.
     void request<MemberList>('GET', '/members', { document: this.info.id }).then(
-      ({ members }) => this.composer.offer(members.filter(it => ['active', 'invited'].includes(it.state)).map(it => it.name)),
+      ({ members }) => {
+        this.members = members.filter(it => ['active', 'invited'].includes(it.state)).map(it => it.name)
+      },
       () => {},
     )
+  }
+
+  /** Without the member list, only members who appear in the comments are suggested. */
+  private names(): string[] {
+    const authors = this.threads.saved.flatMap(it => it.comments).map(it => it.author)
+    return [...new Set(this.members ?? authors.flatMap(({ id, name }) => (id && name ? [name] : [])).sort())]
   }
 
   private choose(filter: Filter, limit = PAGE): void {
@@ -160,7 +220,25 @@ export class Comments {
     this.show(true)
     const anchor = review.subject?.selected()
     if (anchor === undefined) this.check(words.selectFirst[this.info.kind])
-    else if (this.check(isTooLong(quoteOf(anchor)) && words.tooLong(COMMENT_CHARS_MAX))) this.composer.begin({ anchor, suggests })
+    else if (this.check(isTooLong(quoteOf(anchor)) && words.tooLong(COMMENT_CHARS_MAX))) {
+      this.composers = this.composers.filter(it => it.hasText)
+      this.write({ id: randomId(), anchor, suggestion: suggests ? quoteOf(anchor) : undefined, state: 'open', comments: [] })
+    }
+  }
+
+  /** Returns the composer for a thread or one of its comments, creating it if necessary. */
+  private composer(thread: Thread, edited?: Comment): Composer {
+    const known = this.composers.find(it => it.thread.id === thread.id && it.edited?.id === edited?.id)
+    if (known !== undefined) return known
+    const composer = new Composer(this.handlers, thread, edited)
+    this.composers.push(composer)
+    return composer
+  }
+
+  private write(thread: Thread, edited?: Comment): void {
+    const composer = this.composer(thread, edited)
+    this.draw(thread.id)
+    composer.focus()
   }
 
   private send(action: Action): boolean {
@@ -173,61 +251,96 @@ export class Comments {
     return isTaken
   }
 
-  private reveal(thread: Thread): void {
-    review.subject?.reveal(thread)
-    this.active = thread.id
-    this.draw()
-  }
-
-  private draw(): void {
+  /** Updates the highlights, the header button and the cards. `chosen` becomes the active thread. */
+  private draw(chosen?: string): void {
     const commands = unsent(this.info.id)
     this.me.report({ unsent: commands.length })
     const waiting = commands.filter(({ refusal }) => refusal === undefined)
     const threads = withUnsent(this.threads.saved, waiting)
-    const open = threads.filter(FILTERS.open)
-    const places = review.subject?.mark(open)
-    const [atCaret, wasActive] = [review.subject?.atCaret(), this.active]
-    if (atCaret !== this.atCaret) this.active = this.atCaret = atCaret
-    setAttribute(this.button, 'data-count', open.length > 0 && open.length)
-    this.button.title = words.count(open.length)
-    this.button.classList.toggle('for-me', open.some(FILTERS.mine))
+    const count = threads.filter(FILTERS.open).length
+    setAttribute(this.button, 'data-count', count > 0 && count)
+    this.button.title = words.count(count)
+    this.button.classList.toggle('for-me', threads.some(FILTERS.mine))
+    // A thread with a draft keeps its card, even if another user resolves or deletes it.
+    const drafts = this.composers.filter(it => !it.isReply || it.hasText || it.hasFocus)
+    const hasDraft = ({ id }: Thread): boolean => drafts.some(it => it.thread.id === id)
+    for (const { thread } of drafts) if (!threads.some(it => it.id === thread.id)) threads.push(thread)
+    const marked = threads.filter(it => FILTERS.open(it) || hasDraft(it))
+    const places = review.subject?.mark(marked)
+    const atCaret = review.subject?.atCaret()
+    this.active = chosen ?? drafts.find(it => it.hasFocus)?.thread.id ?? (atCaret === this.atCaret ? this.active : atCaret)
+    this.atCaret = atCaret
+    this.composers = this.composers.filter(it => drafts.includes(it) || it.thread.id === this.active)
+    review.align()
     if (!this.isShown) return
     for (const filter of this.filters) filter.setAttribute('aria-pressed', String(filter.value === this.filter))
     // Until the document loads, no anchor counts as deleted.
-    const placeOf = new Map(open.map(({ id }, index) => [id, places === undefined ? {} : places[index]]))
+    const placeOf = new Map(marked.map(({ id }, index) => [id, places === undefined ? {} : places[index]]))
     const position = ({ id }: Thread): number => placeOf.get(id)?.at ?? Number.MAX_SAFE_INTEGER
-    const listed = threads.filter(FILTERS[this.filter]).sort((a, b) => position(a) - position(b))
-    this.empty.hidden = listed.length > 0
-    this.more.hidden = listed.length <= this.limit
-    const known = this.shown
-    this.shown = new Map()
-    // An unchanged card reuses its element, preserving keyboard focus.
-    const add = (content: unknown, create: () => HTMLElement): HTMLElement => {
-      const key = JSON.stringify(content)
-      return this.shown.set(key, known.get(key) ?? create()).get(key)!
+    const matching = threads.filter(it => FILTERS[this.filter](it) || hasDraft(it)).sort((a, b) => position(a) - position(b))
+    this.listed = matching.filter((it, index) => index < this.limit || it.id === this.active || hasDraft(it))
+    this.empty.hidden = matching.length > 0
+    this.more.hidden = matching.length === this.listed.length
+    this.views = new Map(this.listed.map(({ id }) => [id, this.views.get(id) ?? new CardView(id, this.handlers)]))
+    for (const thread of this.listed) {
+      const [{ id }, { role }] = [thread, this.me]
+      const [isActive, isWaiting] = [id === this.active, waiting.some(it => threadOf(it) === id)]
+      if (isActive && role !== 'read') this.composer(thread)
+      const composers = this.composers.filter(it => it.thread.id === id)
+      this.views.get(id)?.update({ thread, place: placeOf.get(id), isActive, isWaiting, role, composers })
     }
-    for (const it of commands.filter(({ refusal }) => refusal !== undefined)) {
-      const then = (change: () => void) => (): void => {
-        change()
-        void this.threads.sync()
-        this.draw()
-      }
-      const retry = then(() => put({ ...it, refusal: undefined }))
-      const drop = then(() => discard(it))
-      add(it, () => rejectedCard(it, retry, drop))
+    const rejected = commands.filter(it => !waiting.includes(it))
+    this.rejected = new Map(rejected.map(it => [it.command.id, this.rejected.get(it.command.id) ?? this.rejectedCard(it)]))
+    arrange(this.cards, [...this.rejected.values(), ...[...this.views.values()].map(it => it.element)])
+    this.resized.disconnect()
+    for (const element of [this.list, ...this.cards.children]) this.resized.observe(element)
+  }
+
+  private rejectedCard(command: UnsentAction): HTMLElement {
+    const then = (change: () => void) => (): void => {
+      change()
+      void this.threads.sync()
+      this.draw()
     }
-    let current: HTMLElement | undefined
-    for (const thread of listed.filter(({ id }, index) => index < this.limit || id === this.active)) {
-      const [place, isWaiting] = [placeOf.get(thread.id), waiting.some(it => threadOf(it) === thread.id)]
-      const card: Card = { thread, place: place && { changed: place.changed, cell: place.cell }, isWaiting, role: this.me.role }
-      const element = add(card, () => cardOf(card, this.handlers))
-      setAttribute(element, 'aria-current', thread.id === this.active && 'true')
-      if (thread.id === this.active) current = element
-    }
-    for (const [key, element] of known) if (!this.shown.has(key)) element.remove()
-    ;[...this.shown.values()].forEach((element, index) => {
-      if (this.cards.children[index] !== element) this.cards.insertBefore(element, this.cards.children[index] ?? null)
+    const retry = then(() => put({ ...command, refusal: undefined }))
+    const drop = then(() => discard(command))
+    return rejectedCard(command, retry, drop)
+  }
+
+  private placeOffer(): void {
+    const point = review.subject?.besideSelection?.()
+    this.offer.hidden = point === undefined
+    if (point !== undefined) this.offer.style.translate = `${point.left}px ${point.top}px`
+  }
+
+  /** Spaces the cards to match their lines. The list still scrolls, so displaced cards stay reachable. */
+  private align(): void {
+    const [{ list }, ids, cards] = [this, [...this.views.keys()], [...this.views.values()].map(it => it.element)]
+    const lines = (this.filter === 'open' && this.rejected.size === 0 && !NARROW.matches && review.subject?.lines?.(ids)) || []
+    const isAligned = lines.some(line => line !== undefined)
+    const [origin, active] = [list.getBoundingClientRect().top + GAP, ids.indexOf(this.active ?? '')]
+    const writing = this.composers.find(it => it.hasFocus)
+    const slots = cards.map((card, index) => {
+      const [top, height] = [lines[index], card.offsetHeight + GAP]
+      if (top === undefined) return { line: undefined, height }
+      const line = Math.round(top - origin)
+      if (index !== active) return { line, height }
+      // The active card stays on screen while the user writes in it, and moves up near the bottom edge.
+      const end = writing ? list.clientHeight : Math.max(line, list.clientHeight)
+      return { line: Math.min(writing ? Math.max(line, 0) : line, end - height), height }
     })
-    if (this.active !== wasActive) current?.scrollIntoView({ block: 'nearest' })
+    const tops = stack(slots, active)
+    const start = Math.min(0, tops[0] ?? 0)
+    let bottom = start
+    tops.forEach((top, index) => {
+      cards[index]!.style.marginTop = `${top - bottom}px`
+      bottom = top + slots[index]!.height
+    })
+    list.classList.toggle('aligned', isAligned)
+    const layout = String([isAligned, tops[0], this.active, this.rejected.size, writing?.element.offsetHeight])
+    if (layout === this.scrolledFor) return
+    this.scrolledFor = layout
+    if (isAligned && (active < 0 || lines[active] !== undefined)) list.scrollTop = -start
+    else (writing?.element ?? [...this.rejected.values()][0] ?? cards[active])?.scrollIntoView({ block: 'nearest' })
   }
 }

@@ -13,6 +13,10 @@ export interface Subject {
   atCaret: () => string | undefined
   /** Navigates to a thread's anchor. */
   reveal: (thread: Thread) => void
+  /** Returns the top of each of these threads' lines in the viewport. */
+  lines?: (ids: string[]) => Array<number | undefined>
+  /** Returns the viewport position for the Comment button, while selected text is visible. */
+  besideSelection?: () => { left: number; top: number } | undefined
   /** Shows the highlights and enables selection. */
   show?: () => void
 }
@@ -22,6 +26,8 @@ export const review = {
   subject: undefined as Subject | undefined,
   /** Signals that the document or selection changed. `hasMoved` is true if cell addresses changed. */
   touch: (_hasMoved = false): void => {},
+  /** Signals that lines or the selection moved on screen. */
+  align: (): void => {},
   /** Starts a comment on the selection. */
   begin: (): void => {},
 }

@@ -1,6 +1,6 @@
 // Comment types that build on the generated ones.
 
-import type { CommentAction, CommentAnchor, CommentLocation, TextAnchor } from '../generated/http'
+import type { CommentAction, CommentAnchor, CommentLocation, TextAnchor, Thread } from '../generated/http'
 
 /** The quoted text as of the thread's creation. */
 export type Quotation = Omit<TextAnchor, 'start' | 'end'>
@@ -14,3 +14,6 @@ export type Action =
   | (Extract<CommentAction, { do: 'add' }> & { anchor: CommentAnchor; text: string; suggestion?: string })
 
 export const quoteOf = (anchor: CommentAnchor): string => ('text' in anchor ? anchor.text : anchor.cell).quote
+
+/** True while the user is writing the thread's first comment. */
+export const isDraft = (thread: Thread): boolean => thread.comments.length === 0

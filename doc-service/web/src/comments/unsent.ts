@@ -72,14 +72,19 @@ export async function sendUnsent(done: (sent: UnsentAction, saved?: { thread: Th
   }
 }
 
-/** Returns the threads with these commands' new comments added, skipping duplicates. */
+/** Returns the threads with these commands' new and edited comments, skipping duplicates. */
 export function withUnsent(threads: Thread[], commands: UnsentAction[]): Thread[] {
   const all = new Map(threads.map(thread => [thread.id, thread]))
   for (const it of commands) {
     const [{ command }, known] = [it, all.get(threadOf(it))]
     if (!('text' in command) || known?.comments.some(({ id }) => id === command.id)) continue
     const comment = { id: command.id, author: { name: command.name }, time: 0, text: command.text }
-    if (known !== undefined) all.set(known.id, { ...known, comments: [...known.comments, comment] })
+    if (known !== undefined && command.do === 'edit') {
+      const comments = known.comments.map(old =>
+        old.id === command.comment ? { ...old, text: command.text, edited: true } : old,
+      )
+      all.set(known.id, { ...known, comments })
+    } else if (known !== undefined) all.set(known.id, { ...known, comments: [...known.comments, comment] })
     else if (command.do === 'add') {
       const { id, anchor, suggestion } = command
       all.set(id, { id, anchor, suggestion, state: 'open', comments: [comment] })

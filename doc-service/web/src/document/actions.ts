@@ -3,7 +3,7 @@
 import { documentPath, pagePath } from '../address'
 import { type DocumentInfo, request, WAIT_MS } from '../api'
 import { saveFile } from '../files'
-import type { Format, Role } from '../generated/http'
+import type { AccessRole, Format } from '../generated/http'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
 import { openDialog, promptText } from '../ui/dialog'
@@ -44,7 +44,7 @@ export function copyMenuItem({ id, title }: DocumentInfo): MenuItem {
 }
 
 /** Menu items for the document-level changes that this role is allowed to make. */
-export function changes(role: Role, rename: () => void, remove: () => void): MenuItem[] {
+export function changes(role: AccessRole, rename: () => void, remove: () => void): MenuItem[] {
   const items: MenuItem[] = []
   if (roleCanWrite(role)) items.push({ label: messages.rename, icon: 'write', run: rename })
   if (role === 'admin') items.push({ label: messages.delete, icon: 'trash', isDangerous: true, run: remove })

@@ -8,6 +8,17 @@ import { heldText, hold, listen, setKeyTarget } from '../ui/type-ahead'
 /** Elements that handle character input. */
 const TAKES_LETTERS = 'input, textarea, select, dialog, [contenteditable=true], [role=dialog], [role=menu]'
 
+/** Opens the keyboard shortcuts dialog. */
+export const showShortcuts = async (): Promise<void> => (await import('../ui/shortcuts')).openShortcuts()
+
+/** Handles Ctrl+/. Where the slash is Shift+7, those keys start a numbered list instead. */
+export function onShortcutsKey(event: KeyboardEvent): void {
+  if (event.key !== '/' || !(event.ctrlKey || event.metaKey) || event.altKey || event.code === 'Digit7') return
+  event.preventDefault()
+  event.stopImmediatePropagation()
+  void showShortcuts()
+}
+
 /**
  * Keyboard handling for a document page. An editor dispatches `arrived` on the root once it accepts input.
  * After that, it takes focus when the root receives `writing`.

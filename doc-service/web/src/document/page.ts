@@ -4,7 +4,7 @@ import { access } from '../access'
 import { documentPath, LIST_PATH, pagePath } from '../address'
 import { type DocumentInfo, isUnavailable, type RequestError, request } from '../api'
 import { watch } from '../changes'
-import type { Access, Role } from '../generated/http'
+import type { Access, AccessRole } from '../generated/http'
 import { messages } from '../messages'
 import { deleteAfterDenial, loadCopy, OpenCopy } from '../offline/copies'
 import { reachable } from '../reachability'
@@ -12,14 +12,15 @@ import { roleCanWrite, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { getStored, HAS_SHEET_EDITS, setStored } from '../storage'
 import { signInPrompt } from '../team/account'
+import { askForName } from '../team/name'
 import { tokenFor } from '../tokens'
 import { openDialog } from '../ui/dialog'
-import { fill, h } from '../ui/dom'
+import { type Child, fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, menuButton } from '../ui/menu'
 import { changes, confirmDelete, copyMenuItem, create, downloads, rename } from './actions'
-import { Keyboard } from './keyboard'
 import { UserList } from './collaborators'
+import { Keyboard, showShortcuts } from './keyboard'
 import { isLocalOnly, StatusLine } from './status'
 
 /** Delay before retrying an unreachable document. */
@@ -55,6 +56,7 @@ export async function showDocument(id: string): Promise<void> {
     people.show(present)
     if (connection === 'ended') copy.end()
     else if (connection !== before) copy.write()
+    if (connection === 'ended' && before !== 'ended') void reportTrashed(id, status)
     before = connection
   }
   if (copy.content !== undefined) status.report({ connection: 'offline' })
@@ -87,6 +89,7 @@ export async function showDocument(id: string): Promise<void> {
         if (root.dispatchEvent(new Event('printing', { cancelable: true }))) print()
       },
     },
+    { label: messages.shortcuts, icon: 'keyboard', run: showShortcuts },
     ...changes(
       status.status.connection === 'ended' ? 'read' : rights.role,
       () => choose(title),
@@ -94,8 +97,10 @@ export async function showDocument(id: string): Promise<void> {
     ),
   ])
   fill(header, back, h('h1', { class: 'title' }, title), people.button, share, menu)
-  fill(main, status.banner, h('div', { class: 'beside' }, root))
+  // Banners go below the content, so that it does not move when they appear.
+  fill(main, h('div', { class: 'beside' }, root), status.banner)
   document.body.append(status.element)
+  askForName(rights, me.rename)
   // Prompt before closing the tab.
   addEventListener('beforeunload', event => {
     if (isLocalOnly(status.status)) event.preventDefault()
@@ -111,6 +116,18 @@ export async function showDocument(id: string): Promise<void> {
   )
   const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
   kind.open(root, info, me, copy)
+}
+
+/** Returns the notice for a document in the trash, or `null` if it is not there or the user cannot know. */
+const trashNotice = (id: string): Promise<Child[] | null> =>
+  import('../history/trash').then(trash => trash.fetchNotice(id)).catch(() => null)
+
+/** Replaces the reason that a document closed if it was moved to the trash. */
+async function reportTrashed(id: string, status: StatusLine): Promise<void> {
+  const notice = await trashNotice(id)
+  if (notice === null) return
+  status.banner.before(h('div', { class: 'banner trashed', role: 'alert' }, ...notice))
+  status.report({ reason: status.status.unsaved > 0 ? messages.copyUnsaved : '' })
 }
 
 /** A document and the user's access to it. */
@@ -129,6 +146,8 @@ async function fetchOrLoadCached(main: HTMLElement, id: string): Promise<(Lookup
       if (!isUnavailable(error)) await deleteAfterDenial(id)
       if (isRecalled) return
       const copy = isUnavailable(error) ? await loadCopy<DocumentInfo>(id) : undefined
+      const trashed = [403, 404].includes(error.status) && (await trashNotice(id))
+      if (trashed) return fill(main, h('div', { class: 'empty', role: 'alert' }, ...trashed))
       if (copy === undefined) return showFailure(main, id, error, role)
       isRecalled = true
       const { rights, info, content } = copy
@@ -151,10 +170,10 @@ async function fetchOrLoadCached(main: HTMLElement, id: string): Promise<(Lookup
  * Requests a document and its permissions until the service responds. Returns `null` if it is missing or
  * access is denied.
  */
-async function find(id: string, onError: (error: RequestError, role: Role) => Promise<void>): Promise<LookupResult | null> {
+async function find(id: string, onError: (error: RequestError, role: AccessRole) => Promise<void>): Promise<LookupResult | null> {
   const fetchInfo = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
   while (true) {
-    let role: Role = 'read'
+    let role: AccessRole = 'read'
     try {
       const first = fetchInfo()
       void first.catch(() => {})
@@ -233,7 +252,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
   return field
 }
 
-function showFailure(main: HTMLElement, id: string, error: RequestError, role: Role): void {
+function showFailure(main: HTMLElement, id: string, error: RequestError, role: AccessRole): void {
   const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, messages.tryAgain)
   if (error.status !== 404 || !roleCanWrite(role)) {
     return fill(

@@ -12,6 +12,7 @@ export const IMPORT_EXTENSIONS = ["md","markdown","txt","html","htm","docx","zip
 export const NAME_CHARS_MAX = 64
 export const PALETTE = ["#5e6c84","#26a269","#c64600","#a51d2d","#813d9c","#865e3c","#007c8a","#9a1a6b","#5a6b00"]
 export const PICTURE_BYTES_MAX = 10485760
+export const PLACEHOLDER_NAME = "Administrator"
 export const QUOTE_CHARS_MAX = 200
 export const REFERENCE_COLORS = 6
 export const SHEET_COLS_MAX = 16384

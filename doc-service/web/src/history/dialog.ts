@@ -2,13 +2,16 @@
 
 import { documentPath } from '../address'
 import { type DocumentInfo, request, WAIT_MS } from '../api'
-import type { Author, Changes, Restored, Version, VersionList } from '../generated/http'
+import type { Author, Changes, RestoreResult, Version, VersionList } from '../generated/http'
 import { messages } from '../messages'
+import { Figures } from '../text/figures'
+import { formatOf } from '../text/languages'
 import { openDialog, promptText } from '../ui/dialog'
 import { fill, h, setAttribute } from '../ui/dom'
 import { RequestRunner } from '../ui/panel'
 import { formatMinute } from '../ui/time'
-import { drawChanges, nameOf } from './changes'
+import { nameOf } from './author'
+import { drawChanges } from './changes'
 
 const words = messages.history
 
@@ -33,11 +36,17 @@ class History {
   private mode: keyof typeof words.modes = 'changes'
   /** Sequence number of the latest diff request. Stale responses are dropped. */
   private asked = 0
+  /** The images and charts of a Markdown document. */
+  private readonly figures: Figures | undefined
+  /** True if the displayed version adds or removes anything. */
+  private hasChanges = false
 
-  constructor(private readonly info: DocumentInfo) {}
+  constructor(private readonly info: DocumentInfo) {
+    if (info.kind === 'text' && formatOf(info.title) === 'markdown') this.figures = new Figures(info.id, () => {})
+  }
 
   open(): void {
-    const modes = Object.entries(words.modes) as [History['mode'], string][]
+    const modes = Object.entries(words.modes).filter(([mode]) => mode !== 'source' || this.figures) as [History['mode'], string][]
     const mode = this.attempts.choice(messages.view, modes, this.mode, async wanted => {
       this.mode = wanted
       await this.show(this.chosen)
@@ -49,12 +58,14 @@ class History {
     const naming = this.attempts.button(words.nameCurrent, () => promptText(words.nameCurrent, words.name, '', words.save, name))
     this.restore.className = 'primary'
     this.restore.disabled = true
-    openDialog(words.titleOf(this.info.title), [
+    const dialog = openDialog(words.titleOf(this.info.title), [
       h('div', { class: 'choices' }, mode, naming, this.restore),
       this.done,
       this.attempts.error,
       h('div', { class: 'history' }, this.list, h('div', {}, this.legend, this.view)),
-    ]).className = 'wide'
+    ])
+    dialog.className = 'wide'
+    dialog.addEventListener('close', () => this.figures?.close())
     void this.attempts.run(() => this.read())
   }
 
@@ -68,7 +79,7 @@ class History {
     this.versions = []
     await this.readOlder()
     await this.show(CURRENT)
-    const isSame = this.chosen === CURRENT && this.mode === 'changes' && this.view.querySelector('ins, del') === null
+    const isSame = this.chosen === CURRENT && this.mode !== 'authors' && !this.hasChanges
     if (isSame && this.versions[0] !== undefined) await this.show(this.versions[0].id)
   }
 
@@ -123,15 +134,16 @@ class History {
     fill(this.legend)
     fill(this.view, h('p', { class: 'quiet' }, messages.opening))
     if (this.hasOlder && id === this.versions.at(-1)?.id) await this.readOlder()
-    const before = this.mode === 'changes' ? this.versions[this.versions.findIndex(version => version.id === id) + 1] : undefined
+    const before = this.mode !== 'authors' ? this.versions[this.versions.findIndex(version => version.id === id) + 1] : undefined
     const changes = await this.request<Changes>(
       'GET',
       `versions/${id}/changes${before === undefined ? '' : `?since=${before.id}`}`,
     )
     if (asked !== this.asked) return
     this.restore.disabled = id === CURRENT
-    fill(this.view, ...drawChanges(changes))
-    this.view.querySelector('ins, del')?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
+    this.hasChanges = changes.authors.length > 0
+    fill(this.view, ...drawChanges(changes, this.mode === 'source' ? undefined : this.figures))
+    this.view.querySelector('ins, del[title]')?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
     const since = before?.time ?? new Date().setHours(0, 0, 0, 0)
     fill(this.legend, ...changes.authors.map(({ author, color }) => this.authorButton(author, color, since)))
   }
@@ -156,7 +168,7 @@ class History {
 
   /** Restores or reverts, then offers an undo. */
   private async revert(part: string, body?: unknown): Promise<void> {
-    const { undo } = await this.request<Restored>('POST', part, body)
+    const { undo } = await this.request<RestoreResult>('POST', part, body)
     this.done.hidden = false
     if (undo === undefined) fill(this.done, words.nothingChanged)
     else

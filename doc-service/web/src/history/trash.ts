@@ -1,13 +1,13 @@
 // The trash: restore documents or delete them permanently.
 
 import { request, WAIT_MS } from '../api'
-import type { Trashed, TrashList } from '../generated/http'
+import type { TrashedDocument, TrashList, TrashStatus } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
-import { fill, h } from '../ui/dom'
+import { type Child, fill, h } from '../ui/dom'
 import { entry, RequestRunner } from '../ui/panel'
 import { formatMinute } from '../ui/time'
-import { nameOf } from './changes'
+import { nameOf } from './author'
 
 const words = messages.trash
 
@@ -19,7 +19,7 @@ export function openTrash(onRestore: () => Promise<void>): void {
     const { documents } = await request<TrashList>('GET', '/trash', { wait: WAIT_MS.work })
     fill(list, ...documents.map(row), documents.length === 0 && h('li', { class: 'quiet' }, words.empty))
   }
-  const row = ({ id, title, deleted, by }: Trashed, at: number, all: Trashed[]): HTMLElement => {
+  const row = ({ id, title, deleted, by }: TrashedDocument, at: number, all: TrashedDocument[]): HTMLElement => {
     const path = `/trash/${encodeURIComponent(id)}`
     const restore = async (): Promise<void> => {
       await request('POST', `${path}/restore`, { wait: WAIT_MS.work })
@@ -43,4 +43,22 @@ export function openTrash(onRestore: () => Promise<void>): void {
   }
   openDialog(words.title, [h('p', { class: 'hint' }, words.hint), attempts.error, list]).className = 'medium'
   void attempts.run(read)
+}
+
+/** Returns the notice for a document in the trash. Fails if it is not there, or the user had no access to it. */
+export async function fetchNotice(id: string): Promise<Child[]> {
+  const path = `/trash/${encodeURIComponent(id)}`
+  const { title, can_restore } = await request<TrashStatus>('GET', path, { document: id })
+  const requests = new RequestRunner()
+  const restore = requests.button(words.restore, async () => {
+    await request('POST', `${path}/restore`, { document: id, wait: WAIT_MS.work })
+    location.reload()
+  })
+  restore.className = 'primary'
+  return [
+    h('h1', {}, words.isInTrash(title)),
+    h('p', {}, can_restore ? words.restoreHint : words.askOwner),
+    can_restore && restore,
+    requests.error,
+  ]
 }

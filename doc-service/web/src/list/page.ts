@@ -9,13 +9,14 @@ import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
-import type { Access, DocumentList, ListedDocument, Role } from '../generated/http'
+import type { Access, AccessRole, DocumentList, ListedDocument } from '../generated/http'
 import { messages } from '../messages'
 import { copiedIds, deleteCopy, deleteInaccessible, LIST, loadCopy, saveCopy } from '../offline/copies'
 import { reachable } from '../reachability'
 import { roleCanWrite } from '../session'
 import { getStored, HAS_EDITS, HAS_SHEET_EDITS, setStored } from '../storage'
 import { accountItems, signInPrompt } from '../team/account'
+import { askForName } from '../team/name'
 import { sharedDocumentIds, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
 import { fill, h, notify, setAttribute } from '../ui/dom'
@@ -87,7 +88,7 @@ class List {
   /** The latest search results, which may include documents too old for `recent`. */
   private found: Listing | null = null
   private searchTimer: ReturnType<typeof setTimeout> | undefined
-  private role: Role = 'read'
+  private role: AccessRole = 'read'
   private rights: Access | undefined
   /** The list as last cached by this page. */
   private copied = ''
@@ -192,6 +193,7 @@ class List {
     this.rights = rights
     this.role = rights.role
     if (this.account.hasChildNodes()) return
+    askForName(rights)
     const { team } = messages
     const trash: MenuItem = {
       label: messages.trash.title,

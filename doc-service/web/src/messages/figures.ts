@@ -14,7 +14,6 @@ export const figures = {
   tooLarge: tr('This image is too large. The limit is 10 MB and 50 megapixels.'),
   notInserted: tr('Nothing was inserted because this document can’t be edited right now.'),
   contents: tr('Table of contents'),
-  fromSheet: tr('Insert linked range or chart'),
   insertFromSheet: tr('Insert from spreadsheet'),
   staysLive: tr('Updates automatically for anyone with access to the spreadsheet.'),
   noSheet: tr('You don’t have access to any spreadsheets.'),

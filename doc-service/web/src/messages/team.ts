@@ -9,7 +9,7 @@ export const team = {
     versions: tr('Versions'),
     content: tr('Version preview'),
     current: tr('Current version'),
-    modes: { changes: tr('Changes'), authors: tr('Authors') },
+    modes: { changes: tr('Changes'), authors: tr('Authors'), source: tr('Markdown source') },
     reasons: {
       start: tr('First version'),
       time: '',
@@ -38,6 +38,9 @@ export const team = {
     hint: tr('Items in the trash are deleted forever after 30 days.'),
     empty: tr('The trash is empty.'),
     restore: tr('Restore'),
+    isInTrash: (title: string) => tr('“{title}” is in the trash', { title }),
+    restoreHint: tr('Restore it to open it again.'),
+    askOwner: tr('Ask its owner to restore it.'),
     forever: tr('Delete forever'),
     question: (title: string) => tr('Delete “{title}” forever?', { title }),
     foreverHint: tr('This document and its version history will be deleted forever. This can’t be undone.'),

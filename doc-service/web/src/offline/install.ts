@@ -17,7 +17,7 @@ export function install(): void {
   const banner = h('div', { class: 'banner', role: 'status' }, messages.kept.newVersion, reload)
   // A new worker posts the name of its entry script. Let the user decide when it is safe to reload.
   serviceWorker.onmessage = ({ data }) => {
-    if (![...document.scripts].some(({ src }) => src.endsWith(data as string))) document.body.prepend(banner)
+    if (![...document.scripts].some(({ src }) => src.endsWith(data as string))) document.body.append(banner)
   }
   const start = async (): Promise<void> => {
     await reachable()

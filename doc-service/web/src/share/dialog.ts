@@ -2,7 +2,7 @@
 
 import { encodePathId, pagePath, ROOT } from '../address'
 import { type DocumentInfo, request } from '../api'
-import type { Access, Link, LinkList, CreatedLink } from '../generated/http'
+import type { Access, CreatedLink, LinkList, ShareLink } from '../generated/http'
 import { messages } from '../messages'
 import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
@@ -15,14 +15,21 @@ import { userList } from './members'
 /** Opens the dialog. */
 export function openShareDialog(info: DocumentInfo, access: Access): void {
   const title = messages.shareTitle(info.title)
+  const address = copyField(messages.address, location.origin + pagePath(info.id), messages.copyLink)
   if (access.links) {
     const attempts = new RequestRunner()
     const people = access.team === true && userList(info.id, access.member ?? undefined, attempts)
-    openDialog(title, [people, attempts.error, new Links(info).element])
+    openDialog(title, [
+      people,
+      attempts.error,
+      address,
+      h('p', { class: 'hint' }, messages.plainLinkHint),
+      new Links(info).element,
+    ])
     return
   }
   const hint = tokenFor(info.id) === null ? messages.openToAll : messages.onlyAdminsShare
-  openDialog(title, [copyField(messages.address, location.origin + pagePath(info.id)), h('p', { class: 'hint' }, hint)])
+  openDialog(title, [address, h('p', { class: 'hint' }, hint)])
 }
 
 /** The form for a new link, and the list of all links. */
@@ -35,7 +42,7 @@ class Links {
   private readonly role = h(
     'select',
     {},
-    ...(['write', 'comment', 'read', 'admin'] as const).map(role => h('option', { value: role }, messages.roles[role])),
+    ...(['read', 'comment', 'write', 'admin'] as const).map(role => h('option', { value: role }, messages.roles[role])),
   )
 
   private readonly expires = h(
@@ -51,6 +58,7 @@ class Links {
     this.element = h(
       'div',
       { class: 'sharing' },
+      h('h3', {}, messages.guestAccess),
       h(
         'div',
         { class: 'fields' },
@@ -76,7 +84,7 @@ class Links {
     const link = await request<CreatedLink>('POST', this.path, { body, document: this.info.id })
     fill(
       this.made,
-      copyField(messages.address, location.origin + ROOT + link.address),
+      copyField(messages.newLink, location.origin + ROOT + link.address),
       h('p', { class: 'hint' }, messages.onlyOnce),
     )
     await this.read()
@@ -87,7 +95,7 @@ class Links {
     fill(this.list, ...links.map(link => this.row(link)))
   }
 
-  private row(link: Link): HTMLElement {
+  private row(link: ShareLink): HTMLElement {
     const name = link.name ?? messages.anybody
     const revoke = async (): Promise<void> => {
       await request('DELETE', `${this.path}?link=${encodeURIComponent(link.id!)}`, { document: this.info.id })

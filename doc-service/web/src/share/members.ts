@@ -2,7 +2,7 @@
 
 import { documentPath } from '../address'
 import { type DocumentInfo, request } from '../api'
-import type { Role, Sharing } from '../generated/http'
+import type { AccessRole, Sharing } from '../generated/http'
 import { messages } from '../messages'
 import { readMembers } from '../team/members'
 import { fill, h } from '../ui/dom'
@@ -10,11 +10,11 @@ import { entry, type RequestRunner } from '../ui/panel'
 
 const words = messages.team
 
-type Permission = Role | 'none' | 'owner'
+type Permission = AccessRole | 'none' | 'owner'
 
 const RIGHTS: [Permission, string][] = [
   ['none', words.noAccess],
-  ...(Object.entries(messages.roles) as [Role, string][]),
+  ...(Object.entries(messages.roles) as [AccessRole, string][]),
   ['owner', words.owns],
 ]
 
@@ -32,7 +32,7 @@ export function userList(document: string, self: string | undefined, attempts: R
     async (right: Permission): Promise<void> => {
       const body = await current()
       if (body === undefined) return
-      if (member === null) body.workspace = right === 'none' ? null : (right as Role)
+      if (member === null) body.workspace = right === 'none' ? null : (right as AccessRole)
       else if (right === 'none') delete body.people[member]
       else if (right !== 'owner') body.people[member] = right
       else {

@@ -4,7 +4,17 @@ import { SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../generated/constants'
 import { Axis } from './grid/axis'
 import { Merges } from './grid/merges'
 import { type Group, layoutGroups } from './grid/outline'
-import type { CellRef, Index, ShownCell, ShownFilter, ShownName, ShownPerson, ShownRule, Tab, View } from './protocol'
+import type {
+  CellRef,
+  Index,
+  ShownCell,
+  ShownCollaborator,
+  ShownFilter,
+  ShownName,
+  ShownRule,
+  Tab,
+  ViewportData,
+} from './protocol'
 import type { Cell, CellPosition, Command, Range, Update } from './sync/requests'
 
 /** A selection: the active cell and the opposite corner. */
@@ -27,7 +37,7 @@ export interface Preview {
   dropping?: { axis: 'rows' | 'cols'; to: number }
 }
 
-const NO_VIEW: View = { sheet: '', row: 0, col: 0, rows: [], cols: [], cells: [] }
+const NO_VIEW: ViewportData = { sheet: '', row: 0, col: 0, rows: [], cols: [], cells: [] }
 
 /** Commands that never change cell content. */
 const KEEPING = new Set<Command['do']>(['bold', 'italic', 'underline', 'strike', 'resize', 'note', 'change_chart'])
@@ -51,7 +61,7 @@ export class Model {
   used: CellPosition = [0, 0]
   /** Identifies the order of all rows, columns and sheets. */
   layout: number | undefined
-  people: ShownPerson[] = []
+  people: ShownCollaborator[] = []
   /** The current user's color, as collaborators see it. */
   color: string | null = null
   selection: Selection = { active: [0, 0], extent: [0, 0] }

@@ -1,15 +1,14 @@
 // The spreadsheet page: toolbar, formula bar, grid and tabs, sharing one connection.
 
 import type { DocumentInfo } from '../api'
-import { review } from '../comments/subject'
 import { CHART_SERIES_MAX } from '../generated/constants'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
 import { readOnlyMessage, type Session } from '../session'
-import { h, isMac } from '../ui/dom'
-import { type IconName, icon } from '../ui/icons'
+import { type Actions, handlerFor, menuItems, toolButton, toolGroups } from '../ui/controls'
+import { h } from '../ui/dom'
 import { letterOf, type } from '../ui/keys'
-import { groupItems, type MenuItem, menuButton, openMenu } from '../ui/menu'
+import { type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { Notice } from '../ui/notice'
 import { heldText, runInOrder } from '../ui/type-ahead'
 import { Charts, darkness } from './data/charts'
@@ -26,18 +25,18 @@ import { contains, Model, type Rectangle, type Selection } from './model'
 import { cellName, rangeName } from './names'
 import type { Axis, ShownNotice } from './protocol'
 import { showUsers, summarize } from './status'
-import { isMoving, PendingRequests } from './sync/pending-requests'
 import { SheetConnection } from './sync/connection'
 import { SheetCopy } from './sync/copy'
+import { isMoving, PendingRequests } from './sync/pending-requests'
 import type { CellPosition, Command, Range, Restyle, SheetRequest, Update } from './sync/requests'
 import { Tabs } from './tabs'
 import { CellTools } from './tools/cell-tools'
 import { onClipboard, readFormats } from './tools/clipboard'
 import { ClipboardController } from './tools/copy-paste'
 import { FindBar } from './tools/find'
-import { menuOf, shortcut } from './tools/menu'
+import { dimensionActions, selectionConditions } from './tools/menu'
 import { now, settingsOf } from './tools/settings'
-import { type DataTool, Tools } from './tools/tools'
+import { Tools } from './tools/tools'
 
 /** Rows and columns to prefetch beyond the viewport. */
 const MARGIN = { rows: 40, cols: 8 }
@@ -83,21 +82,7 @@ export class SheetPage {
     notify: this.say,
   })
 
-  private readonly undo = this.tool('undo', messages.undo, () => this.dispatch({ do: 'undo' }))
-  private readonly redo = this.tool('redo', messages.redo, () => this.dispatch({ do: 'redo' }))
-  private readonly writing = h('div', { class: 'tools' }, this.undo, this.redo)
-  private readonly tools = new Tools({
-    restyle: change => this.restyle(change),
-    conditions: () => runInOrder(() => this.openRules()),
-    data: what => runInOrder(() => this.useData(what)),
-    settings: () => settingsOf(this.model, command => this.dispatch(command)),
-    focus: () => this.focus(),
-    whenLoaded: run =>
-      this.whenLoaded(() => {
-        this.editor.enter()
-        run()
-      }),
-  })
+  private readonly tools: Tools
   private readonly find = new FindBar({
     find: (query, back, here) => {
       if (this.connection.isOpen) this.connection.request({ do: 'find', ...query, back, here })
@@ -171,7 +156,6 @@ export class SheetPage {
       dispatch: command => this.dispatch(command),
       request: question => this.request(question),
       canWrite: () => this.canWrite,
-      menuAt: () => this.menuPosition(),
     })
     this.charts = new Charts(this.grid, this.model, {
       dispatch: command => this.dispatch(command),
@@ -188,17 +172,26 @@ export class SheetPage {
         if (this.dispatch({ do: 'delete_sheet', sheet: id })) this.say(messages.grid.sheetDeleted(name))
       },
     })
-    const more = menuButton(messages.grid.moreActions, () => this.items())
-    const others = h(
-      'div',
-      { class: 'tools' },
-      this.tool('search', messages.grid.find, () => this.find.open(this.canWrite)),
-      more,
+    this.tools = new Tools({
+      restyle: change => this.restyle(change),
+      actions: this.actions(),
+      run: action => this.inGrid(action),
+      settings: () => settingsOf(this.model, command => this.dispatch(command)),
+      focus: () => this.focus(),
+      whenLoaded: run =>
+        this.whenLoaded(() => {
+          this.editor.enter()
+          run()
+        }),
+    })
+    const buttons = toolGroups('formulaBar', control =>
+      control.id === 'more'
+        ? menuButton(control.label, () => this.items())
+        : toolButton(control, handlerFor({ search: () => runInOrder(() => this.find.open(this.canWrite)) }, control)),
     )
-    const bar = h('div', { class: 'sheet-bar' }, this.nameBox, this.editor.bar, this.writing, others)
     this.parts = [
-      bar,
       this.tools.element,
+      h('div', { class: 'sheet-bar' }, this.nameBox, h('i', { class: 'fx' }), this.editor.bar, ...buttons),
       this.grid.element,
       this.conflicts.element,
       this.tables.bar,
@@ -221,7 +214,7 @@ export class SheetPage {
       onWaiting: command => this.showInput(command),
       describe: command => this.describe(command),
     })
-    root.prepend(this.connection.journal.banner)
+    root.append(this.connection.journal.banner)
     this.parts.push(this.connection.journal.banner)
     this.stops = [
       session.onUserChange(() => this.sendUser()),
@@ -254,24 +247,6 @@ export class SheetPage {
     this.parts.forEach(part => part.remove())
   }
 
-  private tool(name: IconName, label: string, run: () => void): HTMLButtonElement {
-    const keys = { undo: 'Z', redo: isMac ? '⇧Z' : 'Y', search: 'F' }[name as string]
-    const title = `${label} (${shortcut(keys ?? '')})`
-    // Keep focus in the grid.
-    return h(
-      'button',
-      {
-        type: 'button',
-        class: 'tool',
-        'aria-label': label,
-        title,
-        onpointerdown: event => event.preventDefault(),
-        onclick: () => runInOrder(run),
-      },
-      icon(name),
-    )
-  }
-
   // From the service
 
   private publishPresence(): void {
@@ -286,11 +261,12 @@ export class SheetPage {
   }
 
   private sendUser(): void {
-    const { name, color } = this.session
+    const { name, color, device } = this.session
     this.connection.request({
       do: 'person',
       name,
       color,
+      device,
       locale: navigator.language,
       year: new Date().getFullYear(),
       dark: darkness.matches,
@@ -302,7 +278,10 @@ export class SheetPage {
     const before = this.model.view
     const selected = this.model.range()
     const [active] = selected
+    const mayShift = update.view === undefined ? update.sizes !== undefined : update.view.sheet === before.sheet
+    const restoreViewport = mayShift && !this.answers.isWaiting ? this.grid.anchor() : undefined
     this.model.applyUpdate(update)
+    restoreViewport?.()
     this.copy.applyUpdate(update)
     this.seen = update.seen ?? this.seen
     this.conflicts.show(update.conflicts, update.write)
@@ -321,8 +300,8 @@ export class SheetPage {
       this.grid.reveal(update.select[0])
     }
     if (update.write !== undefined) this.setCanWrite(update.write)
-    if (update.undo !== undefined) this.undo.disabled = !update.undo
-    if (update.redo !== undefined) this.redo.disabled = !update.redo
+    if (update.undo !== undefined) this.tools.enable('undo', update.undo)
+    if (update.redo !== undefined) this.tools.enable('redo', update.redo)
     this.showContent()
     if (update.tools !== undefined) this.tools.show(update.tools)
     if (update.formats !== undefined) this.tools.setFormats(update.formats)
@@ -389,7 +368,7 @@ export class SheetPage {
     this.canWrite = this.grid.canWrite = canWrite
     this.editor.setCanWrite(canWrite)
     this.charts.setCanWrite(canWrite)
-    this.writing.hidden = this.tools.element.hidden = !canWrite
+    this.tools.element.hidden = !canWrite
     this.session.report({ notice: canWrite ? '' : readOnlyMessage(this.session.role) })
   }
 
@@ -647,8 +626,8 @@ export class SheetPage {
     })
   }
 
-  private lines(what: 'fill' | 'insert' | 'delete' | 'hide' | 'show', axis: Axis): void {
-    this.dispatch({ do: what, sheet: this.model.view.sheet, range: this.model.range(), axis })
+  private fill(axis: Axis): void {
+    this.dispatch({ do: 'fill', sheet: this.model.view.sheet, range: this.model.range(), axis })
   }
 
   private resize(axis: Axis, at: number, pixels: number): void {
@@ -664,50 +643,51 @@ export class SheetPage {
     return [...this.model.moreRanges(), this.model.range()]
   }
 
-  private useData(what: DataTool): void {
-    const [{ sheet }, range] = [this.model.view, this.model.range()]
-    this.editor.enter()
-    this.focus()
-    if (what === 'chart') this.charts.insert()
-    else if (what === 'filter') this.tables.toggleFilter()
-    else if (what === 'table') this.dispatch({ do: 'make_table', sheet, range })
-    else if (what === 'freeze') this.dispatch({ do: 'freeze_panes', sheet, at: range[0] })
-    else this.tables.sort(what === 'sortDown')
-  }
-
   /** Opens a URL or jumps to a cell. */
   private follow(link: string): void {
     if (link.startsWith('#')) this.request({ do: 'go', name: link.slice(1) })
     else open(link, '_blank', 'noopener,noreferrer')
   }
 
-  private items(): MenuItem[] {
-    const items = menuOf(this.model, this.canWrite, {
-      copy: cut => this.copying.copy(cut),
-      paste: () => {
-        void readFormats().then(forms => {
-          if (forms !== null) this.copying.paste(forms)
-        })
-      },
+  /** Handlers for the toolbar and the cell menu. */
+  private actions(): Actions {
+    const { model } = this
+    return {
+      ...dimensionActions(model, command => this.dispatch(command)),
+      ...this.tables.actions(),
+      ...this.cellTools.actions(),
+      undo: () => this.dispatch({ do: 'undo' }),
+      redo: () => this.dispatch({ do: 'redo' }),
+      cut: () => this.copying.copy(true),
+      copy: () => this.copying.copy(false),
+      paste: () => void readFormats().then(forms => forms !== null && this.copying.paste(forms)),
       clear: () => this.clear(),
-      lines: (what, axis) => this.lines(what, axis),
-      widen: pixels => {
-        this.dispatch({ do: 'resize', sheet: this.model.view.sheet, range: this.model.range(), axis: 'cols', pixels })
-      },
-    })
-    const onCells = (item: MenuItem): MenuItem => ({ ...item, run: () => this.inGrid(() => item.run()) })
-    const comment = this.session.role === 'read' ? [] : [{ label: messages.comments.onCell, run: () => review.begin() }]
-    const link = this.model.cell(...this.model.selection.active)?.link
-    const links: MenuItem[] = link === undefined ? [] : [{ label: messages.formatting.openLink, run: () => this.follow(link) }]
-    if (link !== undefined && this.canWrite) {
-      links.push({ label: messages.formatting.removeLink, run: () => this.restyle({ do: 'format', change: { link: null } }) })
+      fillDown: () => this.fill('rows'),
+      fillRight: () => this.fill('cols'),
+      openLink: () => this.link !== undefined && this.follow(this.link),
+      removeLink: () => this.restyle({ do: 'format', change: { link: null } }),
+      conditions: () => this.openRules(),
+      chart: () => this.charts.insert(),
+      goToChart: () => this.charts.first?.focus(),
+      table: () => this.dispatch({ do: 'make_table', sheet: model.view.sheet, range: model.range() }),
+      freeze: () => this.dispatch({ do: 'freeze_panes', sheet: model.view.sheet, at: model.range()[0] }),
     }
-    return groupItems(
-      links,
-      items,
-      [...this.tables.items(), ...this.charts.items()],
-      [...comment, ...this.cellTools.items()],
-    ).map(onCells)
+  }
+
+  /** The active cell's link. */
+  private get link(): string | undefined {
+    return this.model.cell(...this.model.selection.active)?.link
+  }
+
+  private items(): MenuItem[] {
+    const conditions = {
+      ...selectionConditions(this.model),
+      edit: this.canWrite,
+      comment: this.session.role !== 'read',
+      link: this.link !== undefined,
+      chart: this.charts.first !== undefined,
+    }
+    return menuItems('cellMenu', conditions, this.actions(), action => this.inGrid(action))
   }
 
   /** Runs a button or menu action. Later keystrokes go to the grid, not the button. */
@@ -815,10 +795,10 @@ export class SheetPage {
         this.dispatch({ do: 'type', sheet: model.view.sheet, at: model.range()[0], text: now(key === ':') })
         break
       case 'd':
-        this.lines('fill', 'rows')
+        this.fill('rows')
         break
       case 'r':
-        this.lines('fill', 'cols')
+        this.fill('cols')
         break
       case 'f':
       case 'h':
@@ -855,13 +835,7 @@ export class SheetPage {
   }
 
   private openMenuAtCell(): void {
-    const { left, top } = this.menuPosition()
-    this.openMenu(left, top)
-  }
-
-  /** The screen position below the active cell. */
-  private menuPosition(): { left: number; right: number; top: number; bottom: number } {
     const { left, bottom } = this.grid.positionOf(this.model.selection.active)
-    return { left: left + 8, right: left + 8, top: bottom, bottom }
+    this.openMenu(left + 8, bottom)
   }
 }

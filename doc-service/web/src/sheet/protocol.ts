@@ -1,6 +1,12 @@
 // Generated from the Rust types by `doc-service/src/replica/view/typescript_test.rs`. Do not edit.
 
+export type ActionProgress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, };
+
+export type ActiveCellContent = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ShownValidation, };
+
 export type Align = "left" | "center" | "right";
+
+export type ArrowDirection = "up" | "down" | "left" | "right";
 
 export type AuthoredValue = { value: string, author: string, };
 
@@ -8,11 +14,11 @@ export type Axis = "rows" | "cols";
 
 export type AxisSizes = { count: number, usual: number, runs: Array<[number, number, number]>, };
 
-export type Bar = { from: number, to: number, color: string, };
-
 export type Border = { k: BorderLine, c?: string, };
 
 export type BorderLine = "thin" | "medium" | "thick" | "dashed" | "dotted" | "double";
+
+export type BorderSides = "all" | "outer" | "inner" | "top" | "right" | "bottom" | "left";
 
 export type Borders = { t?: Border, r?: Border, b?: Border, l?: Border, };
 
@@ -25,6 +31,8 @@ export type CellValue = null | boolean | number | string;
 export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter" | "area" | "picture" | "text";
 
 export type Choice = "general" | "number" | "currency" | "accounting" | "percent" | "date" | "time" | "date_time" | "duration" | "text";
+
+export type ClipboardFormats = { n: number, text: string, html: string, pages?: Array<string>, };
 
 export type Columns = { col: number, names: Array<string>, header: boolean, };
 
@@ -83,7 +91,7 @@ export type ConflictSide = "current" | "lost";
 
 export type Conflicts = { conflicts: Array<Conflict>, total: number, };
 
-export type Content = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ShownValidation, };
+export type DataBar = { from: number, to: number, color: string, };
 
 export type DataLayout = { header_row: boolean, header_col: boolean, series_in_rows: boolean, };
 
@@ -91,13 +99,7 @@ export type DeletedPart = "row" | "column" | "sheet";
 
 export type FilterChoices = { col: number, values: Array<[string, string, boolean]>, more: boolean, condition: Condition | null, own: boolean, };
 
-export type FollowedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
-
-export type Forms = { n: number, text: string, html: string, pages?: Array<string>, };
-
 export type Index = string | number;
-
-export type KeptFilter = { sheet: string, header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
 
 export type NumberChoice = { choice: Choice, code?: string, example: string, };
 
@@ -105,9 +107,11 @@ export type OutlineChange = "group" | "ungroup" | "collapse" | "expand";
 
 export type PageSetup = { landscape: boolean, paper: number, fit: [number, number] | null, scale: number | null, margins: [number, number, number, number] | null, };
 
-export type Progress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, };
-
 export type RangeRef = [CellRef, CellRef] | string;
+
+export type RebasedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
+
+export type SavedFilter = { sheet: string, header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
 
 export type SheetChange = { "hidden": boolean }
   | { "tab_color": string | null }
@@ -117,9 +121,11 @@ export type SheetChange = { "hidden": boolean }
 
 export type SheetProperties = { hidden: boolean, tab_color: string | null, hides_grid: boolean, iterates: boolean, page: PageSetup, };
 
-export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, decimal?: string, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: Bar, };
+export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, decimal?: string, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: DataBar, };
 
 export type ShownChart = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], offset: [number, number], stacking: Stacking, size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
+
+export type ShownCollaborator = { name: string, color: string, range?: [[number, number], [number, number]], };
 
 export type ShownFilter = { row: number, cols: [number, number], set: Array<number>, shown: number, all: number, own: boolean, };
 
@@ -127,13 +133,9 @@ export type ShownName = { name: string, formula: string, };
 
 export type ShownNotice = { n: number, code: string, words: string, };
 
-export type ShownPerson = { name: string, color: string, range?: [[number, number], [number, number]], };
-
 export type ShownRule = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
 
 export type ShownValidation = { words: Array<[string, string]>, strict: boolean, source: string, };
-
-export type BorderSides = "all" | "outer" | "inner" | "top" | "right" | "bottom" | "left";
 
 export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
 
@@ -180,7 +182,7 @@ export type TableQuery = { "what": "columns", sheet: string, range: RangeRef, }
 
 export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate" | "formula" | "scale" | "bar";
 
-export type Tools = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, size: number | null, font: string | null, link: string | null, };
+export type ToolbarState = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, size: number | null, font: string | null, link: string | null, };
 
 export type TypedCondition = { "values": Array<string> }
   | { "except": Array<string> }
@@ -191,18 +193,16 @@ export type TypedCondition = { "values": Array<string> }
 
 export type VerticalAlign = "top" | "middle" | "bottom";
 
-export type View = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<ShownCell>, merges?: Array<[number, number, number, number]>, };
-
-export type ViewRequest = { "do": "person", name: string, color: string | null, locale: string | null, year: number | null, dark: boolean, }
+export type ViewRequest = { "do": "person", name: string, color: string | null, device: string | null, locale: string | null, year: number | null, dark: boolean, }
   | { "do": "look", sheet: string, rows: [number, number], cols: [number, number], }
   | { "do": "select", sheet: string, range: RangeRef, }
-  | { "do": "jump", way: Way, extend: boolean, }
+  | { "do": "jump", way: ArrowDirection, extend: boolean, }
   | { "do": "find", back: boolean, here: boolean, text: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
   | { "do": "go", name: string, }
   | { "do": "draft", sheet: string, text: string, marks: [number, number, number], }
   | { "do": "table" } & TableQuery
   | { "do": "sync", mark: number, };
 
-export type ViewUpdate = { sheets?: Array<Tab>, view?: View, sizes?: Sizes, used?: [number, number], cells?: Array<ShownCell>, cell_notes?: Array<CellNote>, charts?: Array<ShownChart>, content?: Content, tools?: Tools, formats?: Array<NumberChoice>, rules?: Array<ShownRule>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<ShownName>, people?: Array<ShownPerson>, color?: string, notes?: Array<ShownNotice>, copied?: Forms, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: FollowedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: ShownFilter | null, own_filters?: Array<KeptFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<ShownCell>]>, };
+export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<ShownCell>, cell_notes?: Array<CellNote>, charts?: Array<ShownChart>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberChoice>, rules?: Array<ShownRule>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<ShownName>, people?: Array<ShownCollaborator>, color?: string, notes?: Array<ShownNotice>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: ShownFilter | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<ShownCell>]>, };
 
-export type Way = "up" | "down" | "left" | "right";
+export type ViewportData = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<ShownCell>, merges?: Array<[number, number, number, number]>, };

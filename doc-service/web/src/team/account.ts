@@ -4,7 +4,7 @@ import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request } from '../api'
 import { discard, unsent } from '../comments/unsent'
 import { deleteEdits, hasEdits } from '../database'
-import type { Access, Issued, SignInWays } from '../generated/http'
+import type { Access, IssuedCredential, SignInMethods } from '../generated/http'
 import { messages } from '../messages'
 import { deleteCopies } from '../offline/copies'
 import { clearTokens } from '../tokens'
@@ -12,6 +12,7 @@ import { copyField, openDialog, promptText } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
 import { RequestRunner } from '../ui/panel'
+import { renameMember } from './name'
 
 const words = messages.team
 
@@ -46,7 +47,7 @@ export function showInvitation(invitation: string): void {
 export function signInPrompt(): HTMLElement {
   const place = h('div')
   const onclick = (): void => location.assign(`${ROOT}/oidc?next=${encodeURIComponent(location.pathname.slice(ROOT.length))}`)
-  void request<SignInWays>('GET', '/session', { token: null }).then(
+  void request<SignInMethods>('GET', '/session', { token: null }).then(
     ({ oidc }) => fill(place, oidc && h('button', { type: 'button', class: 'primary', onclick }, words.signIn)),
     // The page already reports the outage.
     () => {},
@@ -60,7 +61,7 @@ export async function invitationFor(member: string): Promise<HTMLElement[]> {
 }
 
 /** Renders a new invitation or API token. */
-export const showCredential = ({ address, token }: Issued): HTMLElement[] =>
+export const showCredential = ({ address, token }: IssuedCredential): HTMLElement[] =>
   address == null
     ? [copyField(words.token, token ?? ''), h('p', { class: 'hint' }, words.tokenHint)]
     : [copyField(words.invitation, location.origin + ROOT + address), h('p', { class: 'hint' }, words.invitationHint)]
@@ -68,10 +69,7 @@ export const showCredential = ({ address, token }: Issued): HTMLElement[] =>
 /** Returns the menu items for the user's own account. */
 export function accountItems({ member, name }: Access): MenuItem[] {
   if (member == null) return []
-  const rename = async (name: string): Promise<void> => {
-    await request('PATCH', `/members/${member}`, { body: { name } })
-    location.reload()
-  }
+  const rename = (name: string): Promise<void> => renameMember(member, name)
   const addDevice = (): void => {
     const [attempts, place] = [new RequestRunner(), h('div')]
     openDialog(words.anotherDevice, [h('p', {}, words.anotherDeviceHint), place, attempts.error])

@@ -1,7 +1,7 @@
 // Admin dialog for the servers that store the documents.
 
 import { request } from '../api'
-import type { ClusterReport, Machine } from '../generated/http'
+import type { ClusterReport, MachineReport } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
@@ -10,7 +10,7 @@ import { formatMinute } from '../ui/time'
 
 const words = messages.team.cluster
 
-function row({ name, is_up, slots, replicas }: Machine): HTMLElement {
+function row({ name, is_up, slots, replicas }: MachineReport): HTMLElement {
   const copies = replicas.map(({ of, lag_bytes }) => words.copy(of, lag_bytes ?? null))
   return entry(name, [words.slots(slots), ...copies].join(' · '), h('span', { class: 'quiet' }, is_up ? words.up : words.down))
 }

@@ -1,8 +1,8 @@
 // Admin dialogs for team members and the audit log.
 
 import { request } from '../api'
-import type { AuditList, Member, MemberList, Role } from '../generated/http'
-import { nameOf } from '../history/changes'
+import type { AccessRole, AuditList, MemberList, TeamMember } from '../generated/http'
+import { nameOf } from '../history/author'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
@@ -12,17 +12,17 @@ import { invitationFor, showCredential } from './account'
 
 const words = messages.team
 
-const ROLES = Object.entries(words.roles) as [Role, string][]
+const ROLES = Object.entries(words.roles) as [AccessRole, string][]
 
 /** Fetches all members, including removed ones. */
-export const readMembers = async (): Promise<Member[]> => (await request<MemberList>('GET', '/members')).members
+export const readMembers = async (): Promise<TeamMember[]> => (await request<MemberList>('GET', '/members')).members
 
 /** Opens the member list. `self` is the current user's id. */
 export function openMembers(self?: string): void {
   const attempts = new RequestRunner()
   const [list, made] = [h('ul', { class: 'entries', 'aria-label': words.members }), h('div', { role: 'status' })]
   const read = async (): Promise<void> => fill(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
-  const row = ({ id, name, email, role, state }: Member): HTMLElement => {
+  const row = ({ id, name, email, role, state }: TeamMember): HTMLElement => {
     const path = `/members/${id}`
     const facts = [email, words.states[state]].filter(Boolean).join(' · ')
     if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, words.roles[role]))

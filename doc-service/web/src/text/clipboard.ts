@@ -8,7 +8,7 @@ import type { EditorState, Extension } from '@codemirror/state'
 import { EditorView } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
 import { request, WAIT_MS } from '../api'
-import type { Pasted } from '../generated/http'
+import type { PasteResult } from '../generated/http'
 import { messages } from '../messages'
 import { Preview } from './preview'
 
@@ -42,7 +42,7 @@ export function clipboard(host: ClipboardHost): Extension {
     waiting.add(place)
     try {
       const options = { body: new Blob([html]), document: host.id, wait: WAIT_MS.work }
-      const { markdown, not_kept: lost } = await request<Pasted>('POST', path, options)
+      const { markdown, not_kept: lost } = await request<PasteResult>('POST', path, options)
       if (markdown == null || view.state.readOnly || view.state.sliceDoc(place.from, place.to) !== plain) return
       const { head } = view.state.selection.main
       const selection = head === place.to ? { selection: { anchor: place.from + markdown.length }, scrollIntoView: true } : {}

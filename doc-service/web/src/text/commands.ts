@@ -62,7 +62,7 @@ export const commands = {
 } satisfies Record<string, Command>
 
 /** Command shortcuts. */
-export const KEYS: Partial<Record<keyof typeof commands, string>> = {
+const KEYS: Partial<Record<keyof typeof commands, string>> = {
   heading1: 'Mod-Alt-1',
   heading2: 'Mod-Alt-2',
   heading3: 'Mod-Alt-3',

@@ -7,6 +7,9 @@ import { locate, quotation, type Range } from '../comments/anchor'
 import { review } from '../comments/subject'
 import type { Thread } from '../generated/http'
 
+/** Width of the Comment button and a scrollbar, in pixels. */
+const BUTTON_ROOM = 52
+
 const setMarks = StateEffect.define<DecorationSet>()
 
 const marks = StateField.define<DecorationSet>({
@@ -19,7 +22,10 @@ const marks = StateField.define<DecorationSet>({
 export function enableComments(view: EditorView, text: Y.Text, show: () => void): void {
   const listener = EditorView.updateListener.of(({ docChanged, selectionSet }) => {
     if (docChanged || selectionSet) review.touch()
+    review.align()
   })
+  view.scrollDOM.addEventListener('scroll', () => review.align(), { passive: true })
+  new ResizeObserver(() => review.align()).observe(view.scrollDOM)
   view.dispatch({ effects: StateEffect.appendConfig.of([marks, listener]) })
 
   /** Returns the highlights in a range, by thread id. */
@@ -43,9 +49,26 @@ export function enableComments(view: EditorView, text: Y.Text, show: () => void)
   }
   const isQuoted = ({ anchor }: Thread, [from, to]: Range): boolean =>
     'text' in anchor && to - from === anchor.text.quote.length && view.state.sliceDoc(from, to) === anchor.text.quote
+  /** Lines far off screen only have an estimated position. */
+  const topOf = (at: number | undefined): number | undefined =>
+    at === undefined || view.dom.offsetParent === null
+      ? undefined
+      : (view.coordsAtPos(at)?.top ?? view.documentTop + view.lineBlockAt(at).top)
 
   review.subject = {
     show,
+    lines(ids) {
+      const ranges = highlights()
+      return ids.map(id => topOf(ranges.get(id)?.[0]))
+    },
+    besideSelection() {
+      const { empty, head } = view.state.selection.main
+      const top = empty || !view.hasFocus ? undefined : topOf(head)
+      if (top === undefined) return undefined
+      const visible = view.scrollDOM.getBoundingClientRect()
+      const left = Math.min(view.contentDOM.getBoundingClientRect().right, visible.right - BUTTON_ROOM)
+      return top >= visible.top && top < visible.bottom ? { left, top } : undefined
+    },
     selected() {
       const { from, to } = view.state.selection.main
       const relative = (at: number, side: number): Record<string, unknown> =>

@@ -99,6 +99,7 @@ export class Editor {
           yCollab(text, null, { undoManager: this.undoManager }),
           sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager }),
           carets(text, awareness),
+          keepScrollAnchor,
           figuresOf.of(this.figures),
           highlightSpecialChars(),
           drawSelection(),
@@ -164,6 +165,14 @@ const labelAttributes = (label: string): Extension =>
 
 const permissions = (canWrite: boolean): Extension =>
   canWrite ? [] : [EditorState.readOnly.of(true), EditorView.contentAttributes.of({ 'aria-readonly': 'true' })]
+
+/**
+ * Keeps the visible text still when a collaborator types above it. CodeMirror loses its scroll anchor if another
+ * transaction, such as their caret's, follows in the same frame. Reading the layout makes it scroll right away.
+ */
+const keepScrollAnchor = EditorView.updateListener.of(({ docChanged, selectionSet, view }) => {
+  if (docChanged && !selectionSet) view.lineBlockAtHeight(0)
+})
 
 /**
  * Inserts typed text where the browser cannot: buffered type-ahead, and input that replaces several lines.

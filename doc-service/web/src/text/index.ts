@@ -1,11 +1,12 @@
 // Text documents: the editor, the Markdown preview and the toolbar.
 
+import { ensureSyntaxTree } from '@codemirror/language'
 import { StateEffect } from '@codemirror/state'
 import type { DocumentInfo } from '../api'
+import { allUsers, uniqueUsers } from '../collaborators'
 import { review } from '../comments/subject'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
-import { allUsers, uniqueUsers } from '../collaborators'
 import { readOnlyMessage, type Session } from '../session'
 import { h } from '../ui/dom'
 import { clipboard } from './clipboard'
@@ -22,6 +23,9 @@ import { Panes } from './panes'
 /** Debounce delay for the word count and preview. */
 const CALM_MS = 200
 
+/** Maximum time spent parsing for one word count attempt. */
+const PARSE_MS = 20
+
 /** How long a paste notice is shown. */
 const NOTICE_MS = 8_000
 
@@ -37,8 +41,8 @@ export function open(root: HTMLElement, document: DocumentInfo, session: Session
   let page: TextPage | ForeignText | undefined
 
   const publishPresence = (): void => {
-    const { name, color } = session
-    awareness.setLocalStateField('user', { name, color, colorLight: `${color}38` })
+    const { name, color, id, device } = session
+    awareness.setLocalStateField('user', { name, color, colorLight: `${color}38`, id, device })
   }
   const showUsers = (): void => {
     const { self, peers } = allUsers(awareness)
@@ -96,6 +100,7 @@ export function open(root: HTMLElement, document: DocumentInfo, session: Session
 class TextPage {
   private readonly editor: Editor
   private readonly panes: Panes
+  private recount: ReturnType<typeof setTimeout> | undefined
 
   constructor(
     root: HTMLElement,
@@ -137,8 +142,17 @@ class TextPage {
 
   /** Refreshes the counts and the preview. */
   update(): void {
-    this.session.report({ summary: summary(this.editor.view.state.doc) })
+    this.count()
     this.panes.update()
+  }
+
+  /** Counts the words. A long document is parsed in several steps first. */
+  private count(): void {
+    clearTimeout(this.recount)
+    const { state } = this.editor.view
+    const tree = formatOf(this.document.title) === 'markdown' ? ensureSyntaxTree(state, state.doc.length, PARSE_MS) : undefined
+    if (tree === null) this.recount = setTimeout(() => this.count(), CALM_MS)
+    else this.session.report({ summary: summary(state.doc, tree) })
   }
 
   /** Infers the language from the title. */
@@ -147,10 +161,12 @@ class TextPage {
     this.editor.setFormat(form)
     this.editor.setLabel(this.document.title)
     this.panes.setFormat(form)
+    this.count()
   }
 
   close(): void {
     review.subject = undefined
+    clearTimeout(this.recount)
     this.panes.close()
     this.editor.figures.close()
     this.editor.view.destroy()

@@ -5,7 +5,7 @@ import { type Extension, Prec } from '@codemirror/state'
 import { type Command, EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import { RequestError, request, WAIT_MS } from '../api'
 import { PICTURE_BYTES_MAX } from '../generated/constants'
-import type { AddedPicture } from '../generated/http'
+import type { UploadedImage } from '../generated/http'
 import { messages } from '../messages'
 import { h } from '../ui/dom'
 import { Notice } from '../ui/notice'
@@ -50,7 +50,7 @@ function add(view: EditorView, files: File[], hasNames: boolean): void {
   const send = async (body: File): Promise<string> => {
     if (body.size > PICTURE_BYTES_MAX) throw new RequestError(413, '')
     const path = `/documents/${encode(document)}/pictures`
-    const { address } = await request<AddedPicture>('POST', path, { body, document, wait: WAIT_MS.file })
+    const { address } = await request<UploadedImage>('POST', path, { body, document, wait: WAIT_MS.file })
     return markdownOf(address, hasNames ? body.name.replace(/\.\w+$/, '') : '')
   }
   void insertLater(view, async notice => {

@@ -16,7 +16,7 @@ const NAMES_MAX = 3
 /** Delay from an edit to the next check, which makes the service read the whole document. */
 const LOOK_AFTER_MS = 2000
 
-/** Shows the banner above `root` while the document has other roots. Returns a cleanup function. */
+/** Shows the banner below `root` while the document has other roots. Returns a cleanup function. */
 export function watchOtherRoots(root: HTMLElement, id: string, session: Session, doc: Y.Doc): () => void {
   const path = `/roots/${encodePathId(id)}`
   let data = ''
@@ -35,7 +35,7 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
     text,
     session.role === 'admin' && h('button', { type: 'button', onclick: promptUser }, `${messages.otherRoots.remove}…`),
   )
-  root.before(banner)
+  root.closest('main')?.append(banner)
 
   const show = (list: OtherRoots | null): void => {
     banner.hidden = list === null || list.count === 0 || !list.has_own_content

@@ -4,10 +4,11 @@ import { openSearchPanel } from '@codemirror/search'
 import { type Command, EditorView } from '@codemirror/view'
 import { messages } from '../messages'
 import { getStored, setStored } from '../storage'
-import { h, isMac, setAttribute } from '../ui/dom'
-import { type IconName, icon } from '../ui/icons'
+import { type Control, handlerFor, toolButton, toolGroups } from '../ui/controls'
+import { h, isMac } from '../ui/dom'
+import { icon } from '../ui/icons'
 import { groupItems, type MenuItem, menuButton, openMenu } from '../ui/menu'
-import { commands, KEYS } from './commands'
+import { commands } from './commands'
 import type { Editor } from './editor'
 import { chooseFromSheet, chooseImages } from './insert-embeds'
 import type { TextFormat } from './languages'
@@ -15,28 +16,10 @@ import { toggleTask } from './live'
 import { outline } from './outline'
 import { Preview } from './preview'
 
-/** The visible panes. */
-type Mode = 'write' | 'both' | 'read'
+const MODES = ['edit', 'preview'] as const
 
-const MODES: Array<[Mode, IconName]> = [
-  ['write', 'write'],
-  ['both', 'both'],
-  ['read', 'read'],
-]
-
-/** Formatting buttons, in the desktop app's order. */
-const FORMATS: Array<[IconName & keyof typeof commands, string]> = [
-  ['heading', messages.heading],
-  ['bold', messages.bold],
-  ['italic', messages.italic],
-  ['strike', messages.strike],
-  ['code', messages.code],
-  ['link', messages.link],
-  ['list', messages.list],
-  ['numbers', messages.numberedList],
-  ['task', messages.taskList],
-  ['quote', messages.quote],
-]
+/** The visible pane. */
+type Mode = (typeof MODES)[number]
 
 /** The Table button's menu while the caret is in a table. */
 const TABLE_MENU = [
@@ -52,27 +35,21 @@ const HEADING_CHARS_MAX = 32
 /** Set while the user prefers the source view. */
 const SOURCE = 'source'
 
-const STORE = 'rustidocs.mode'
-
-/** Formats a shortcut for display, such as `Ctrl+B`. */
-const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${messages.ctrl}+${key}`)
-
-/** Returns the part of a key binding after Ctrl, such as `⇧X`. */
-const keyOf = (key?: string): string | undefined => key?.replace('Mod-', '').replace('Shift-', '⇧').toUpperCase()
+/** The storage key for the last chosen mode. */
+const MODE = 'mode'
 
 /** Coordinates the toolbar and panes. */
 export class Panes {
   private readonly element: HTMLElement
   private readonly tools: HTMLElement
-  private readonly formatTools: HTMLElement
+  private readonly controls = new Map<Control, HTMLButtonElement>()
   private readonly preview: Preview
   private readonly modes: Map<Mode, HTMLButtonElement>
   private readonly modeGroup: HTMLElement
-  private readonly source: HTMLElement
-  private readonly outline = menuButton(messages.headings, () => this.headings())
+  private isSource = getStored(SOURCE) !== null
   private readonly closed = new AbortController()
   private isPrinting = false
-  private mode: Mode = 'write'
+  private mode: Mode = 'edit'
   private form: TextFormat = 'plain'
 
   constructor(
@@ -82,86 +59,60 @@ export class Panes {
   ) {
     const { view, undoManager } = editor
     this.preview = new Preview(canWrite ? position => this.toggleTask(position) : undefined, editor.figures)
-    const tool = (name: IconName, label: string, run: Command, key?: string): HTMLButtonElement =>
-      h(
-        'button',
-        {
-          type: 'button',
-          class: 'tool',
-          'aria-label': label,
-          title: key === undefined ? label : `${label} (${shortcut(key)})`,
-          // Keep focus in the editor, and the on-screen keyboard open.
-          onmousedown: event => event.preventDefault(),
-          onclick: () => {
-            run(view)
-          },
-        },
-        icon(name),
-      )
-    const asUndoStep = (command: typeof commands.table): void => {
+    const asUndoStep = (command: Command): void => {
       undoManager.stopCapturing()
       command(view)
       undoManager.stopCapturing()
     }
-    const table = tool('table', messages.table, () => {
-      if (commands.table(view)) return true
-      const items = TABLE_MENU.map(names =>
-        names.map(name => ({ label: messages.tableMenu[name], run: () => asUndoStep(commands[name]) })),
-      )
-      openMenu(messages.table, groupItems(...items), table.getBoundingClientRect(), { focus: () => view.focus() })
-      return true
+    const actions: Record<string, (view: EditorView, button: HTMLElement) => void> = {
+      ...commands,
+      undo: () => undoManager.undo(),
+      redo: () => undoManager.redo(),
+      picture: chooseImages,
+      chart: chooseFromSheet,
+      table: (_, button) => {
+        if (commands.table(view)) return
+        const items = TABLE_MENU.map(names =>
+          names.map(name => ({ label: messages.tableMenu[name], run: () => asUndoStep(commands[name]) })),
+        )
+        openMenu(messages.table, groupItems(...items), button.getBoundingClientRect(), { focus: () => view.focus() })
+      },
+      search: () => {
+        this.showEditor()
+        openSearchPanel(view)
+      },
+      source: () => {
+        this.isSource = !this.isSource
+        setStored(SOURCE, this.isSource ? '' : null)
+        editor.showSource(this.isSource)
+        this.show('edit', true)
+      },
+    }
+    const create = (control: Control): HTMLButtonElement => {
+      if (control.id === 'outline') return this.outlineButton(control)
+      const action = handlerFor(actions, control)
+      const button = toolButton(control, () => action(view, button))
+      return button
+    }
+    const groups = toolGroups('textToolbar', control => {
+      if (canWrite || !control.needs.includes('edit')) this.controls.set(control, create(control))
+      return this.controls.get(control)
     })
-    this.formatTools = h(
-      'div',
-      { class: 'tools formats', role: 'group', 'aria-label': messages.formats },
-      ...FORMATS.map(([name, label]) => tool(name, label, commands[name], keyOf(KEYS[name]))),
-      table,
-      tool('picture', messages.picture, chooseImages),
-      tool('fromSheet', messages.figures.fromSheet, chooseFromSheet),
-    )
+    editor.showSource(this.isSource)
     this.modes = new Map(
-      MODES.map(([mode, name]) => [
+      MODES.map(mode => [
         mode,
-        h(
-          'button',
-          { type: 'button', class: `mode mode-${mode}`, title: messages.modes[mode], onclick: () => this.show(mode, true) },
-          icon(name),
-          h('span', {}, messages.modes[mode]),
-        ),
+        h('button', { type: 'button', class: 'mode', onclick: () => this.show(mode, true) }, messages.modes[mode]),
       ]),
     )
-    this.outline.className = 'tool'
-    this.outline.replaceChildren(icon('outline'))
-    const showSource = (isSource: boolean): boolean => {
-      editor.showSource(isSource)
-      this.source.setAttribute('aria-pressed', String(isSource))
-      return setStored(SOURCE, isSource ? '' : null)
-    }
-    this.source = tool('source', messages.showSource, () => showSource(this.source.getAttribute('aria-pressed') !== 'true'))
-    showSource(getStored(SOURCE) !== null)
     this.modeGroup = h('div', { class: 'modes', role: 'group', 'aria-label': messages.view }, ...this.modes.values())
-    const editing =
-      canWrite &&
-      h(
-        'div',
-        { class: 'tools', role: 'group', 'aria-label': messages.changes },
-        tool('undo', messages.undo, () => undoManager.undo() !== null, 'Z'),
-        tool('redo', messages.redo, () => undoManager.redo() !== null, isMac ? '⇧Z' : 'Y'),
-      )
     this.tools = h(
       'div',
-      { class: 'toolbar', role: 'toolbar', 'aria-label': messages.tools, onkeydown: event => this.walk(event) },
-      h(
-        'div',
-        { class: 'tool-row' },
-        editing,
-        canWrite && this.formatTools,
-        h('div', { class: 'tools' }, tool('search', messages.find, openSearchPanel, 'F'), this.outline, this.source),
-      ),
+      { class: 'toolbar text-tools', role: 'toolbar', 'aria-label': messages.tools, onkeydown: event => this.walk(event) },
+      h('div', { class: 'tool-row' }, ...groups),
       this.modeGroup,
     )
     this.element = h('div', { class: 'panes' }, h('div', { class: 'writing' }, view.dom), this.preview.element)
-    view.scrollDOM.addEventListener('scroll', () => this.follow(), { passive: true })
     root.append(this.tools, this.element)
     const { signal } = this.closed
     addEventListener('beforeprint', this.onPrint, { signal })
@@ -169,20 +120,19 @@ export class Panes {
     addEventListener('keydown', event => event.key === 'p' && (isMac ? event.metaKey : event.ctrlKey) && this.print(event), {
       signal,
     })
-    this.walkFrom(0)
     // An empty document has nothing to read, and must accept typing.
-    const kept = storedMode()
-    this.show(!canWrite ? 'read' : kept === 'read' && view.state.doc.length === 0 ? 'write' : kept, false)
+    const prefersPreview = getStored(MODE) === 'preview' && view.state.doc.length > 0
+    this.show(!canWrite || prefersPreview ? 'preview' : 'edit', false)
   }
 
   /** Shows the editor, where text can be selected for a comment. */
   showEditor(): void {
-    if (this.mode === 'read') this.show('write', false)
+    if (this.mode === 'preview') this.show('edit', false)
   }
 
   /** Refreshes the preview if it is visible. */
   update(): void {
-    if (this.element.dataset.mode !== 'write') this.draw()
+    if (this.element.dataset.mode !== 'edit') this.draw()
   }
 
   private draw(): void {
@@ -212,8 +162,7 @@ export class Panes {
   setFormat(form: TextFormat): void {
     this.form = form
     this.element.dataset.form = form === 'markdown' ? form : 'other'
-    for (const part of [this.formatTools, this.outline, this.source, this.modeGroup])
-      setAttribute(part, 'hidden', form !== 'markdown')
+    this.modeGroup.hidden = form !== 'markdown'
     this.show(this.mode, false)
   }
 
@@ -225,15 +174,25 @@ export class Panes {
 
   private show(mode: Mode, isChosen: boolean): void {
     this.mode = mode
-    this.element.dataset.mode = this.form === 'markdown' ? mode : 'write'
+    this.element.dataset.mode = this.form === 'markdown' ? mode : 'edit'
     this.modes.forEach((button, name) => button.setAttribute('aria-pressed', String(name === mode)))
     this.update()
-    this.follow()
+    const isPreview = this.element.dataset.mode === 'preview'
+    for (const [{ id, needs }, button] of this.controls) {
+      button.hidden = needs.includes('markdown') && this.form !== 'markdown'
+      button.disabled = isPreview && (needs.includes('edit') || id === 'source')
+      if (id === 'source') button.setAttribute('aria-pressed', String(this.isSource))
+    }
+    this.walkFrom(0)
     this.editor.view.requestMeasure()
-    if (!isChosen) return
-    try {
-      localStorage.setItem(STORE, mode)
-    } catch {}
+    if (isChosen) setStored(MODE, mode)
+  }
+
+  private outlineButton({ label }: Control): HTMLButtonElement {
+    const button = menuButton(label, () => this.headings())
+    button.className = 'tool'
+    button.replaceChildren(icon('outline'))
+    return button
   }
 
   /** Returns the outline's menu items. */
@@ -259,13 +218,6 @@ export class Panes {
     this.draw()
   }
 
-  /** Scrolls the preview to match the editor. */
-  private follow(): void {
-    if (this.element.dataset.mode !== 'both') return
-    const { view } = this.editor
-    this.preview.reveal(view.lineBlockAtHeight(view.scrollDOM.scrollTop).from)
-  }
-
   /** Arrow keys move within the toolbar, and Tab leaves it. */
   private walk(event: KeyboardEvent): void {
     const buttons = this.buttons()
@@ -285,14 +237,5 @@ export class Panes {
   }
 
   private readonly buttons = (): HTMLButtonElement[] =>
-    [...this.tools.querySelectorAll('button')].filter(button => button.closest('[hidden]') === null)
-}
-
-function storedMode(): Mode {
-  try {
-    const kept = localStorage.getItem(STORE)
-    return MODES.find(([mode]) => mode === kept)?.[0] ?? 'write'
-  } catch {
-    return 'write'
-  }
+    [...this.tools.querySelectorAll('button')].filter(button => !button.disabled && button.closest('[hidden]') === null)
 }

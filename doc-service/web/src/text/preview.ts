@@ -56,6 +56,12 @@ const HIDDEN = new Set([
   'CodeInfo',
 ])
 
+/** Elements that are highlighted as a whole. */
+const ATOMS = new Set(['Image', 'Math', 'FootnoteReference'])
+
+/** Highlights text or an element that starts at a source position. */
+type Highlighter = (content: Node | string, from: number) => Node
+
 /** A preview that reuses unchanged blocks. */
 export class Preview {
   readonly element = h('article', {
@@ -72,12 +78,14 @@ export class Preview {
   constructor(
     private readonly toggleTask?: (position: number) => void,
     private readonly figures?: Figures,
+    private readonly highlighter?: Highlighter,
   ) {}
 
   /** Shows this text. */
   show(source: string): void {
     const tree = proseParser.parse(source)
-    const render = new Renderer(source, linksIn(tree, source), this.toggleTask !== undefined, this.figures)
+    const render = new Renderer(source, linksIn(tree, source), this.toggleTask !== undefined, this.figures, this.highlighter)
+    const restoreScroll = this.anchor()
     const known = this.blocks
     this.blocks = new Map()
     const shown: HTMLElement[] = []
@@ -96,6 +104,25 @@ export class Preview {
     if (shown.length === 0) shown.push(h('p', { class: 'quiet' }, messages.nothingToRead))
     if (shown.length !== this.element.children.length || shown.some((one, at) => this.element.children[at] !== one)) {
       this.element.replaceChildren(...shown)
+      restoreScroll()
+    }
+  }
+
+  /** Returns a function that scrolls the first unchanged visible block back to where it is now. */
+  private anchor(): () => void {
+    if (this.element.scrollTop === 0) return () => {}
+    const { top, bottom } = this.element.getBoundingClientRect()
+    const visible = [...this.blocks]
+      .flatMap(([text, copies]) =>
+        copies.map((block, index) => ({ text, index, count: copies.length, box: block.getBoundingClientRect() })),
+      )
+      .filter(({ box }) => box.bottom > top && box.top < bottom)
+      .sort((a, b) => a.box.top - b.box.top)
+    return () => {
+      for (const { text, index, count, box } of visible) {
+        const copies = this.blocks.get(text)
+        if (copies?.length === count) return this.element.scrollBy(0, copies[index]!.getBoundingClientRect().top - box.top)
+      }
     }
   }
 
@@ -155,6 +182,7 @@ class Renderer {
     private readonly links: Map<string, string>,
     private readonly canTick: boolean,
     private readonly figures?: Figures,
+    private readonly highlighter?: Highlighter,
   ) {}
 
   /** Returns a block's element, or `null` if it is hidden. */
@@ -187,7 +215,8 @@ class Renderer {
         return this.code(node)
       case 'InlineCode': {
         const code = this.source.slice(node.firstChild!.to, node.lastChild!.from).trim()
-        return h('code', {}, node.parent?.name === 'TableCell' ? code.replaceAll('\\|', '|') : code)
+        const shown = node.parent?.name === 'TableCell' ? code.replaceAll('\\|', '|') : code
+        return h('code', {}, this.highlight(shown, this.source.indexOf(code, node.firstChild!.to)))
       }
       case 'Link':
       case 'Autolink':
@@ -213,7 +242,7 @@ class Renderer {
       case 'HTMLBlock':
       case 'CommentBlock':
       case 'ProcessingInstructionBlock':
-        return h('pre', { class: 'html' }, this.text(node))
+        return h('pre', { class: 'html' }, this.highlight(this.text(node), node.from))
       default:
         return document.createTextNode(this.text(node))
     }
@@ -222,18 +251,21 @@ class Renderer {
   /** Fills an element with the children of a node and the text between them. */
   private inside<E extends HTMLElement>(element: E, node: SyntaxNode, from = node.from, to = node.to): E {
     const holdsBlocks = /List|Blockquote|Footnote/.test(node.name)
-    const append = (text: string): void => {
-      for (const part of holdsBlocks ? [] : text.split(/(\n)/)) element.append(part === '\n' ? h('br') : part)
+    const append = (start: number, end: number): void => {
+      for (const part of holdsBlocks ? [] : this.source.slice(start, end).split(/(\n)/)) {
+        element.append(part === '\n' ? h('br') : this.highlight(part, start))
+        start += part.length
+      }
     }
     let at = from
     for (let child = node.firstChild; child !== null; child = child.nextSibling) {
       if (child.to <= from || child.from >= to) continue
-      append(this.source.slice(at, child.from))
+      append(at, child.from)
       const made = this.node(child)
-      if (made !== null) element.append(made)
+      if (made !== null) element.append(made instanceof Text || ATOMS.has(child.name) ? this.highlight(made, child.from) : made)
       at = child.to
     }
-    append(this.source.slice(at, to))
+    append(at, to)
     element.normalize()
     return element
   }
@@ -264,12 +296,11 @@ class Renderer {
   }
 
   private code(node: SyntaxNode): HTMLElement {
-    const text = node
-      .getChildren('CodeText')
-      .map(part => this.text(part))
-      .join('')
-    const info = node.getChild('CodeInfo')
-    const block = h('code', {}, text)
+    const block = h('code')
+    for (const part of node.getChildren('CodeText')) block.append(this.highlight(this.text(part), part.from))
+    const text = block.textContent ?? ''
+    // Syntax colors would replace the highlights.
+    const info = block.childElementCount === 0 ? node.getChild('CodeInfo') : null
     const name = info === null ? '' : this.text(info).toLowerCase()
     const language = LANGUAGES.find(known => known.alias.includes(name))
     void language
@@ -300,7 +331,7 @@ class Renderer {
     const element = LINKS.test(target) ? h('a', { href: target, ...tab }) : h('span')
     this.isInLink = true
     if (isLabelled) this.inside(element, node, ...shown)
-    else element.append(this.source.slice(...shown))
+    else element.append(this.highlight(this.source.slice(...shown), shown[0]))
     this.isInLink = false
     return element
   }
@@ -314,6 +345,9 @@ class Renderer {
     if (!LINKS.test(address)) return h('span', {}, name)
     return h('a', { href: address, class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)
   }
+
+  private readonly highlight = (content: Node | string, from: number): Node | string =>
+    this.highlighter?.(content, from) ?? content
 
   private readonly text = (node: SyntaxNode): string => this.source.slice(node.from, node.to)
 }

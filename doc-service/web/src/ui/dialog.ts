@@ -86,7 +86,7 @@ export function promptText(
 }
 
 /** A URL field with a copy button. */
-export function copyField(label: string, address: string): HTMLElement {
+export function copyField(label: string, address: string, action = messages.copy): HTMLElement {
   const input = h('input', { type: 'text', readonly: true, value: address, 'aria-label': label, onfocus: () => input.select() })
   const copied = h('span', { role: 'status', class: 'unseen' })
   const copy = (): void => {
@@ -96,6 +96,6 @@ export function copyField(label: string, address: string): HTMLElement {
     fill(button, icon('copy'), messages.copied)
     notify(copied, messages.copied)
   }
-  const button = h('button', { type: 'button', onclick: copy }, icon('copy'), messages.copy)
+  const button = h('button', { type: 'button', onclick: copy }, icon('copy'), action)
   return h('div', { class: 'copy-field' }, input, button, copied)
 }

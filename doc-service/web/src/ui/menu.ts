@@ -12,6 +12,8 @@ export interface MenuItem {
   keys?: string
   /** True if a separator precedes it. */
   startsGroup?: boolean
+  /** Items that replace the menu when this one is chosen. */
+  submenu?: MenuItem[]
   run: () => void
 }
 
@@ -43,8 +45,10 @@ export function openMenu(label: string, items: MenuItem[], place: MenuPosition, 
         role: 'menuitem',
         tabindex: -1,
         class: item.isDangerous === true ? 'dangerous' : false,
+        'aria-haspopup': item.submenu !== undefined && 'menu',
         onclick: () => {
           close()
+          if (item.submenu !== undefined) return void openMenu(item.label, item.submenu, place, on)
           on.focus()
           item.run()
         },
@@ -52,6 +56,7 @@ export function openMenu(label: string, items: MenuItem[], place: MenuPosition, 
       item.icon !== undefined && icon(item.icon),
       item.label,
       item.keys !== undefined && h('span', { class: 'keys', 'aria-hidden': 'true' }, item.keys),
+      item.submenu !== undefined && icon('forward'),
     ),
   )
   const content = entries.flatMap((entry, at) => (at > 0 && items[at]?.startsGroup === true ? [h('hr'), entry] : [entry]))

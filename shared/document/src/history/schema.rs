@@ -116,6 +116,15 @@ pub struct RowChanges {
     pub cells: Vec<Vec<DiffRun>>,
 }
 
+/// The details of a document in the trash that anyone who had access to it can see.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TrashStatus {
+    /// Document title.
+    pub title: String,
+    /// True if the caller can restore it.
+    pub can_restore: bool,
+}
+
 /// A document in the trash.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TrashedDocument {

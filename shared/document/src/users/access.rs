@@ -14,6 +14,9 @@ pub struct Access {
     /// Display name, if set by the token. The user cannot change it.
     #[serde(default)]
     pub name: Option<String>,
+    /// The token's `sub` claim, which collaborators see as `user.id`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
     /// When access expires, in Unix seconds.
     #[serde(default)]
     pub expires: Option<u64>,
@@ -50,7 +53,15 @@ pub struct ParseRoleError;
 impl Access {
     /// The permissions everyone has when no token is required.
     pub fn without_auth() -> Access {
-        Access { role: AccessRole::Admin, name: None, expires: None, links: false, member: None, team: false }
+        Access {
+            role: AccessRole::Admin,
+            name: None,
+            user: None,
+            expires: None,
+            links: false,
+            member: None,
+            team: false,
+        }
     }
 
     /// Parses JSON. Returns `None` if it is invalid.

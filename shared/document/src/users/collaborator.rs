@@ -10,6 +10,12 @@ pub const PALETTE: [&str; 9] =
 /// Maximum display name length in characters.
 pub const NAME_CHARS_MAX: usize = 64;
 
+/// Maximum length of a device id.
+const DEVICE_BYTES_MAX: usize = 64;
+
+/// The first administrator's name until they enter their own.
+pub const PLACEHOLDER_NAME: &str = "Administrator";
+
 /// A user as shown to other collaborators.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Collaborator {
@@ -17,6 +23,12 @@ pub struct Collaborator {
     pub name: String,
     /// `#rrggbb`.
     pub color: String,
+    /// The account, as identified by the user's token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// A random id for the browser or computer. It distinguishes guests who have the same name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub device: Option<String>,
 }
 
 impl Collaborator {
@@ -27,7 +39,22 @@ impl Collaborator {
         let color = color
             .filter(|color| is_color(color))
             .map_or_else(|| palette_color(&name).to_owned(), str::to_ascii_lowercase);
-        Collaborator { name, color }
+        Collaborator { name, color, id: None, device: None }
+    }
+
+    /// Adds the account and device. An oversized device id is ignored.
+    #[must_use]
+    pub fn identified_by(self, id: Option<&str>, device: Option<&str>) -> Collaborator {
+        let device = device.filter(|device| device.len() <= DEVICE_BYTES_MAX);
+        Collaborator { id: id.map(str::to_owned), device: device.map(str::to_owned), ..self }
+    }
+
+    /// Returns a key that is the same in all of a user's tabs and windows.
+    pub fn key(&self) -> String {
+        match &self.id {
+            Some(id) => format!("account {id}"),
+            None => format!("guest {} {}", self.device.as_ref().unwrap_or(&self.color), self.name),
+        }
     }
 
     /// The avatar initials: the first letters of the first and last words.

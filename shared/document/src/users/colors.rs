@@ -11,16 +11,16 @@ use shared::protocol::state_vector::ClientId;
 use super::collaborator::{Collaborator, PALETTE};
 
 /// Gives each collaborator a unique color until the palette runs out. If several request the same color, the
-/// lowest client id wins. Sessions of the same user (same name and color) share a color.
+/// lowest client id wins. Sessions of the same user (see [`Collaborator::key`]) share a color.
 pub fn assign_distinct_colors(mut people: Vec<(ClientId, &mut Collaborator)>) {
     people.sort_by_key(|(client, _)| *client);
     let said: BTreeSet<String> = people.iter().map(|(_, person)| person.color.clone()).collect();
-    let mut given: BTreeMap<Collaborator, String> = BTreeMap::new();
+    let mut given: BTreeMap<String, String> = BTreeMap::new();
     let mut taken: BTreeSet<String> = BTreeSet::new();
     for (_, person) in people {
-        let color = given.get(person).cloned().unwrap_or_else(|| color_for(person, &taken, &said));
+        let color = given.get(&person.key()).cloned().unwrap_or_else(|| color_for(person, &taken, &said));
         taken.insert(color.clone());
-        given.insert(person.clone(), color.clone());
+        given.insert(person.key(), color.clone());
         person.color = color;
     }
 }

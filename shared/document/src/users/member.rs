@@ -1,4 +1,4 @@
-//! Team members and the audit log, as returned by the service (`docs/MEMBERS.md`).
+//! Team members and the audit log, as returned by the service (`docs/using/sharing.md`).
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -30,6 +30,12 @@ pub struct PresenceUser {
     /// CSS color of the selection.
     #[serde(default, rename = "colorLight")]
     pub color_light: String,
+    /// The account, which the service copies from the token.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// A random id for the browser or computer.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Option::is_none")]
+    pub device: Option<String>,
 }
 
 /// A text selection, from its start to the caret.

@@ -39,6 +39,8 @@ pub enum CommentAction {
     },
     /// Adds a comment to a thread, reopening it if resolved.
     Reply { thread: String, text: String },
+    /// Replaces the text of one of the sender's own comments.
+    Edit { thread: String, comment: String, text: String },
     /// Resolves a thread that has no suggestion.
     Resolve { thread: String },
     /// Reopens a resolved or rejected thread.
@@ -70,6 +72,9 @@ pub enum CommentError {
     /// The sender's role is insufficient.
     #[error("this action requires the {0} role")]
     Role(AccessRole),
+    /// The sender tried to edit another user's comment.
+    #[error("you can only edit your own comments")]
+    NotAuthor,
     /// The command is malformed.
     #[error("{0}")]
     Invalid(&'static str),
@@ -87,6 +92,7 @@ impl CommentAction {
         match self {
             CommentAction::Add { .. } => None,
             CommentAction::Reply { thread, .. }
+            | CommentAction::Edit { thread, .. }
             | CommentAction::Resolve { thread }
             | CommentAction::Reopen { thread }
             | CommentAction::Accept { thread }
@@ -95,10 +101,12 @@ impl CommentAction {
         }
     }
 
-    /// The new comment's text, if any.
+    /// The text of the new or edited comment, if any.
     pub fn text(&self) -> Option<&str> {
         match self {
-            CommentAction::Add { text, .. } | CommentAction::Reply { text, .. } => Some(text),
+            CommentAction::Add { text, .. }
+            | CommentAction::Reply { text, .. }
+            | CommentAction::Edit { text, .. } => Some(text),
             _ => None,
         }
     }
@@ -137,7 +145,12 @@ impl CommentAction {
             (_, known) => known.ok_or(Conflict("thread not found: it may have been deleted"))?,
         };
         let state = match (self, thread.state) {
-            (CommentAction::Reply { text, .. }, _) if text.trim().is_empty() => return Err(Invalid(EMPTY)),
+            _ if self.text().is_some_and(|text| text.trim().is_empty()) => return Err(Invalid(EMPTY)),
+            (CommentAction::Edit { comment, text, .. }, state) => {
+                let old = thread.comments.iter_mut().find(|it| it.id == *comment);
+                by.edit(old.ok_or(Conflict("comment not found: it may have been deleted"))?, text)?;
+                state
+            }
             (CommentAction::Reply { text, .. }, state) => {
                 thread.comments.push(by.comment(id, text)?);
                 if state == ThreadState::Resolved { ThreadState::Open } else { state }
@@ -177,7 +190,15 @@ impl Commenter {
     fn comment(&self, id: &str, text: &str) -> Result<Comment, CommentError> {
         let Commenter { author, time, mentions, .. } = self.clone();
         check_length(text)?;
-        Ok(Comment { id: id.to_owned(), author, time, text: text.to_owned(), mentions, may_delete: false })
+        Ok(Comment { id: id.to_owned(), author, time, text: text.to_owned(), mentions, ..Comment::default() })
+    }
+
+    fn edit(&self, old: &mut Comment, text: &str) -> Result<(), CommentError> {
+        if !old.is_by(&self.author) {
+            return Err(CommentError::NotAuthor);
+        }
+        *old = Comment { time: old.time, edited: true, ..self.comment(&old.id, text)? };
+        Ok(())
     }
 }
 

@@ -1,4 +1,4 @@
-//! Comment threads on text ranges or cells, and suggestions (`docs/COMMENTS.md`).
+//! Comment threads on text ranges or cells, and suggestions (`docs/using/comments.md`).
 //!
 //! Threads are not part of the Yjs document (`docs/decisions/comments.md`). Only the service modifies them.
 //!
@@ -70,6 +70,12 @@ pub struct Comment {
     /// Members mentioned with `@Name` who can read the document.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mentions: Vec<Author>,
+    /// True if the author has edited the text.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub edited: bool,
+    /// True if the requesting user can edit the comment.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_edit: bool,
     /// True if the requesting user can delete the comment.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_delete: bool,
@@ -92,6 +98,13 @@ pub struct ChangedThread {
     pub thread: Option<Thread>,
 }
 
+impl Comment {
+    /// Guests who share a link are distinguished by name.
+    fn is_by(&self, user: &Author) -> bool {
+        self.author.is_same_as(user) && (user.id.is_some() || self.author.name == user.name)
+    }
+}
+
 impl Thread {
     /// Returns the ids of the users the thread is waiting on, possibly with duplicates. An open thread waits
     /// on the document owner, its participants and anyone they mention, except the last commenter.
@@ -107,6 +120,7 @@ impl Thread {
     pub fn for_viewer(mut self, person: &Author, role: AccessRole, owner: Option<&str>) -> Thread {
         let for_me = self.waiting_on(owner).any(|id| Some(id) == person.id.as_deref());
         for at in 0..self.comments.len() {
+            self.comments[at].may_edit = role >= AccessRole::Comment && self.comments[at].is_by(person);
             self.comments[at].may_delete = self.may_delete(at, person, role);
         }
         Thread { for_me, ..self }

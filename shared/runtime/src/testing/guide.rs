@@ -24,8 +24,8 @@ pub fn commands<const N: usize>(heading: &str) -> [String; N] {
 
 fn section(heading: &str) -> String {
     // Read at runtime, or every edit to a guide would rebuild everything.
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
-    let guides = ["HOSTING.md", "MACHINES.md"].map(|name| fs::read_to_string(docs.join(name)).expect(name));
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/hosting");
+    let guides = ["setup.md", "cluster.md"].map(|name| fs::read_to_string(docs.join(name)).expect(name));
     let mut sections = guides.iter().flat_map(|guide| guide.split("\n## "));
     sections.find_map(|section| section.strip_prefix(heading)).expect("a guide has this heading").to_owned()
 }

@@ -51,11 +51,11 @@ impl ShardVotes {
 }
 
 /// Only a copy with all saved writes is elected. Nothing is saved in an old term.
-pub const KEPT: &str = "a primary has what was saved";
+pub const KEPT: &str = "a primary has all saved writes";
 /// At most one copy per shard can reply on its own.
 pub const ALONE: &str = "only one copy answers alone";
 /// At most one copy of a shard is elected in an epoch.
-pub const ONE: &str = "one primary an epoch";
+pub const ONE: &str = "one primary per epoch";
 /// Goal: a new primary inherited its shard's vote and used it to elect a candidate.
 pub const SUCCESSOR_VOTES: &str = "a successor votes";
 /// Goal: a candidate was elected after an earlier vote for another candidate failed.

@@ -4,13 +4,13 @@ use failover_model::config::{Config, ProtocolFault, RestartPolicy};
 
 use crate::check::assert_violates;
 
-const PRIMARY: &str = "one primary an epoch";
-const KEPT: &str = "a primary has what was saved";
-const ONCE: &str = "saved once at a position";
-const CUT: &str = "saved is never cut";
-const NAMES: &str = "one write an epoch and position";
+const PRIMARY: &str = "one primary per epoch";
+const KEPT: &str = "a primary has all saved writes";
+const ONCE: &str = "one saved write per position";
+const CUT: &str = "saved writes are never truncated";
+const NAMES: &str = "one write per epoch and position";
 const READ: &str = "a QUORUM read misses nothing";
-const ALONE: &str = "only the newest answers alone";
+const ALONE: &str = "only the newest primary serves alone";
 
 const TWO: Config = Config { writes: 2, isr_changes: 2, candidacies: 2, ..Config::QUIET };
 const THREE: Config = Config { copies: 3, ..TWO };

@@ -1,5 +1,5 @@
 //! The cost of gossip and failover as a cluster grows. With `--nocapture`, these tests print the table rows
-//! for `docs/SCALING.md`. The 50- and 100-node clusters are only tested in deep runs.
+//! for `docs/internals/scaling.md`. The 50- and 100-node clusters are only tested in deep runs.
 
 use rustidocs_runtime::testing::cases;
 

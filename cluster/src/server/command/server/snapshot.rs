@@ -84,7 +84,7 @@ fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> 
         }
     }
     if let Some(key) = writer.first_valkey_only_key() {
-        tracing::warn!(key, "a snapshot has a value that Valkey can read, and Redis cannot: see MOVING.md");
+        tracing::warn!(key, "only Valkey can read this snapshot value: see docs/building/migration.md");
     }
     Ok(writer.finish())
 }

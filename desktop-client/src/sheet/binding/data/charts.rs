@@ -20,6 +20,7 @@ use crate::sheet::chart_dialog::{self, kind_name};
 use crate::sheet::chart_view::{ChartContent, ChartEvent, ChartView};
 use crate::sheet::selection::{Position, Selection};
 use crate::ui::accessible::named;
+use crate::ui::controls;
 use crate::ui::pixels::Pixels;
 
 /// How long changes are batched before the charts are redrawn.
@@ -187,14 +188,9 @@ impl Binding {
         }
     }
 
-    /// Adds the chart items to the cell menu.
-    pub(crate) fn add_chart_items(&self, menu: &gio::Menu, group: &str) {
-        let section = gio::Menu::new();
-        section.append(Some(tr("Insert c_hart")), Some(&format!("{group}.insert-chart")));
-        if !self.charts.shown.borrow().is_empty() {
-            section.append(Some(tr("_Go to chart")), Some(&format!("{group}.go-to-chart")));
-        }
-        menu.append_section(None, &section);
+    /// Returns true if the current sheet has a chart.
+    pub(crate) fn has_charts(&self) -> bool {
+        !self.charts.shown.borrow().is_empty()
     }
 
     fn chart_event(self: &Rc<Self>, id: &str, event: ChartEvent) {
@@ -297,7 +293,7 @@ impl Binding {
         menu.connect_closed(|menu| {
             let menu = menu.clone();
             // The action runs after the menu has closed.
-            glib::idle_add_local_once(move || menu.unparent());
+            glib::idle_add_local_once(move || controls::remove_popover(&menu));
         });
         menu.popup();
     }

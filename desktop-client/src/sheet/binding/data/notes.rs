@@ -18,6 +18,7 @@ use crate::sheet::binding::editing::typing::DELETED;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::Position;
 use crate::ui::accessible::named;
+use crate::ui::controls;
 
 /// Size of the note field, in pixels.
 const NOTE_SIZE: (i32, i32) = (240, 90);
@@ -260,7 +261,7 @@ impl Binding {
         popover.add_controller(keys);
         popover.connect_closed(|popover| {
             let popover = popover.clone();
-            glib::idle_add_local_once(move || popover.unparent());
+            glib::idle_add_local_once(move || controls::remove_popover(&popover));
         });
         popover
     }

@@ -2,38 +2,24 @@
 
 use std::rc::Rc;
 
-use relm4::gtk::gio;
 use rustidocs_editor::TableOperation;
 use rustidocs_editor::table_command::OutlineChange;
 use rustidocs_sheet::Axis;
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::grid::outline::OutlineGroup;
 
-use crate::i18n::{msgid, tr};
 use crate::sheet::binding::Binding;
+use crate::sheet::binding::menu::ActionFn;
 
-type ActionFn = fn(&Rc<Binding>);
-
-/// Menu actions and their labels.
-pub(crate) const ACTIONS: [(&str, &str, ActionFn); 6] = [
-    ("group-rows", msgid("_Group rows"), |binding| binding.group(Axis::Row, true)),
-    ("ungroup-rows", msgid("_Ungroup rows"), |binding| binding.group(Axis::Row, false)),
-    ("group-cols", msgid("Group c_olumns"), |binding| binding.group(Axis::Col, true)),
-    ("ungroup-cols", msgid("Ungroup colu_mns"), |binding| binding.group(Axis::Col, false)),
-    ("collapse", msgid("_Collapse"), |binding| binding.collapse(None, true)),
-    ("expand", msgid("_Expand"), |binding| binding.collapse(None, false)),
+/// Handlers for cell menu items.
+pub(crate) const ACTIONS: [(&str, ActionFn); 6] = [
+    ("groupRows", |binding| binding.group(Axis::Row, true)),
+    ("ungroupRows", |binding| binding.group(Axis::Row, false)),
+    ("groupCols", |binding| binding.group(Axis::Col, true)),
+    ("ungroupCols", |binding| binding.group(Axis::Col, false)),
+    ("collapse", |binding| binding.collapse(None, true)),
+    ("expand", |binding| binding.collapse(None, false)),
 ];
-
-/// Adds the grouping submenu to a menu.
-pub(crate) fn add_menu(menu: &gio::Menu, group: &str) {
-    let items = gio::Menu::new();
-    for (name, words, _) in ACTIONS {
-        items.append(Some(tr(words)), Some(&format!("{group}.{name}")));
-    }
-    let section = gio::Menu::new();
-    section.append_submenu(Some(tr("Gro_up")), &items);
-    menu.append_section(None, &section);
-}
 
 impl Binding {
     /// Columns if whole columns are selected, else rows.

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
+use gtk::gdk;
 use gtk::prelude::*;
-use gtk::{gdk, gio};
 use relm4::{adw, gtk};
 use rustidocs_calc::Values;
 use rustidocs_calc::view::sort::SortKey;
@@ -14,67 +14,34 @@ use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{Axis, CellRange, Condition, Sheet};
 use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
 
-use crate::i18n::{msgid, tr};
+use crate::i18n::tr;
 use crate::sheet::binding::Binding;
+use crate::sheet::binding::menu::ActionFn;
 use crate::sheet::filter_popover::{self, ColumnFilter};
 use crate::sheet::grid::decorations::FilterHeader;
 use crate::sheet::grid::{DimensionEvent, DisplayCell, GridPart};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::sort_dialog::{self, SortTable};
 
-type ActionFn = fn(&Rc<Binding>);
-
-/// Menu actions and their labels.
-pub(crate) const ACTIONS: [(&str, &str, ActionFn); 16] = [
-    ("sort-up", msgid("Sort _A to Z"), |binding| binding.sort_by_active(false)),
-    ("sort-down", msgid("Sort _Z to A"), |binding| binding.sort_by_active(true)),
-    ("sort", msgid("_Sort by multiple columns…"), |binding| {
-        binding.with_values(binding.selection(), Binding::open_sort_dialog)
-    }),
-    ("filter", msgid("Toggle _filter"), |binding| binding.toggle_filter()),
-    ("insert-rows-below", msgid("Insert rows _below"), |binding| binding.insert_after(Axis::Row)),
-    ("insert-cols-after", msgid("_Insert columns right"), |binding| binding.insert_after(Axis::Col)),
-    ("move-up", msgid("Move rows _up"), |binding| binding.move_by_one(Axis::Row, false)),
-    ("move-down", msgid("Move rows _down"), |binding| binding.move_by_one(Axis::Row, true)),
-    ("move-left", msgid("Move columns _left"), |binding| binding.move_by_one(Axis::Col, false)),
-    ("move-right", msgid("Move columns _right"), |binding| binding.move_by_one(Axis::Col, true)),
-    ("freeze-rows", msgid("Freeze up to this _row"), |binding| binding.freeze(Axis::Row)),
-    ("freeze-cols", msgid("Freeze up to this _column"), |binding| binding.freeze(Axis::Col)),
-    ("unfreeze", msgid("_Unfreeze all"), |binding| binding.unfreeze()),
-    ("fill-down", msgid("Fill _down"), |binding| binding.fill_from_first(Axis::Row)),
-    ("fill-right", msgid("Fill _right"), |binding| binding.fill_from_first(Axis::Col)),
-    ("fit", msgid("Fit _width to data"), |binding| {
-        binding.autofit(DimensionRange::from_selection(Axis::Col, &binding.selection()))
-    }),
+/// Handlers for cell menu items.
+pub(crate) const ACTIONS: [(&str, ActionFn); 16] = [
+    ("sortUp", |binding| binding.sort_by_active(false)),
+    ("sortDown", |binding| binding.sort_by_active(true)),
+    ("sort", |binding| binding.with_values(binding.selection(), Binding::open_sort_dialog)),
+    ("filter", |binding| binding.toggle_filter()),
+    ("insertRowsBelow", |binding| binding.insert_after(Axis::Row)),
+    ("insertColsRight", |binding| binding.insert_after(Axis::Col)),
+    ("moveUp", |binding| binding.move_by_one(Axis::Row, false)),
+    ("moveDown", |binding| binding.move_by_one(Axis::Row, true)),
+    ("moveLeft", |binding| binding.move_by_one(Axis::Col, false)),
+    ("moveRight", |binding| binding.move_by_one(Axis::Col, true)),
+    ("freezeRows", |binding| binding.freeze(Axis::Row)),
+    ("freezeCols", |binding| binding.freeze(Axis::Col)),
+    ("unfreeze", |binding| binding.unfreeze()),
+    ("fillDown", |binding| binding.fill_from_first(Axis::Row)),
+    ("fillRight", |binding| binding.fill_from_first(Axis::Col)),
+    ("fit", |binding| binding.autofit(DimensionRange::from_selection(Axis::Col, &binding.selection()))),
 ];
-
-/// Adds the table submenus to the menu for a part of the grid.
-pub(crate) fn add_menus(menu: &gio::Menu, group: &str, part: GridPart) {
-    let is_row = matches!(part, GridPart::Row(_) | GridPart::RowBorder(_));
-    let is_col = matches!(part, GridPart::Column(_) | GridPart::ColumnBorder(_));
-    let items = |names: &[&str]| {
-        let items = gio::Menu::new();
-        for (name, words, _) in ACTIONS.iter().filter(|(name, ..)| names.contains(name)) {
-            items.append(Some(tr(words)), Some(&format!("{group}.{name}")));
-        }
-        items
-    };
-    let mut lines = Vec::new();
-    if !is_col {
-        lines.extend(["insert-rows-below", "move-up", "move-down", "freeze-rows"]);
-    }
-    if !is_row {
-        lines.extend(["insert-cols-after", "move-left", "move-right", "freeze-cols", "fit"]);
-    }
-    lines.push("unfreeze");
-    let tables = gio::Menu::new();
-    tables.append_submenu(Some(tr("_Sort and filter")), &items(&["sort-up", "sort-down", "sort", "filter"]));
-    tables.append_submenu(Some(tr("Ro_ws and columns")), &items(&lines));
-    if !is_row && !is_col {
-        tables.append_submenu(Some(tr("_Fill")), &items(&["fill-down", "fill-right"]));
-    }
-    menu.append_section(None, &tables);
-}
 
 impl Binding {
     pub(crate) fn dimension_event(self: &Rc<Self>, event: DimensionEvent) {

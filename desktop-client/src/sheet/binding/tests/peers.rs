@@ -80,6 +80,25 @@ fn remote_selection_moves_and_disappears_with_its_cells() {
 }
 
 #[test]
+fn visible_cells_stay_in_place_when_rows_change_above() {
+    on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.remote_type_into("A90", "watched");
+        fixture.sync_from_ben();
+        let grid = fixture.binding.parts.grid.clone();
+        grid.reveal(at("A90"));
+        let top = |cell| grid.cell_area(at(cell)).1 as i32;
+        let before = top("A90");
+        fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 1, 300));
+        fixture.sync_from_ben();
+        assert_eq!(top("A390"), before);
+        fixture.remote_edit(|document, sheet| document.delete_dimension(sheet, Axis::Row, 1, 310));
+        fixture.sync_from_ben();
+        assert_eq!(top("A80"), before);
+    });
+}
+
+#[test]
 fn peers_are_drawn_only_on_their_sheet() {
     on_display(|| {
         let fixture = SheetFixture::new();

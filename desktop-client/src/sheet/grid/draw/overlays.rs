@@ -80,7 +80,8 @@ impl GridFrame<'_> {
         colors: &Colors,
         scroll: (f64, f64),
     ) {
-        let shown = self.model.hovered.unwrap_or(self.model.selection.active);
+        let hovered = self.model.hovered.filter(|at| self.model.notes.contains_key(at));
+        let shown = hovered.unwrap_or(self.model.selection.active);
         self.scroll = (
             self.model.scroll_of(sheet::Axis::Col, shown.col, scroll.0),
             self.model.scroll_of(sheet::Axis::Row, shown.row, scroll.1),

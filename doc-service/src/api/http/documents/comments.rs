@@ -49,7 +49,7 @@ pub(crate) async fn list(
     Ok(Json(list).into_response())
 }
 
-/// Adds, replies to, resolves or deletes a comment or suggestion.
+/// Adds, replies to, edits, resolves or deletes a comment or suggestion.
 #[utoipa::path(post, path = "/documents/{id}/comments", tag = "comments", operation_id = "change_comments",
     params(DocumentPath),
     request_body(content = CommentCommand, example = json!({"do": "add", "cell": "B2", "text": "Is this right?"})),

@@ -1,4 +1,5 @@
 //! `/trash`: list, restore and permanently delete. Only users who could have deleted a document see it there.
+//! Anyone who could read it can ask whether it is in the trash.
 
 use std::sync::Arc;
 
@@ -6,7 +7,7 @@ use axum::Json;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use rustidocs_document::history::schema::TrashedDocument;
+use rustidocs_document::history::schema::{TrashStatus, TrashedDocument};
 use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::task;
 use serde::Serialize;
@@ -15,7 +16,7 @@ use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::Claims;
+use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::versions::{history, undelete};
 use crate::service::Service;
 use crate::store::catalog::Meta;
@@ -41,7 +42,27 @@ pub async fn list(
     _: NoQuery,
 ) -> Result<Json<TrashList>, HttpError> {
     let _turn = service.acquire_work_permit(&claims).await?;
-    Ok(Json(TrashList { documents: find(&service, &claims, None).await? }))
+    Ok(Json(TrashList { documents: find(&service, &claims, None, AccessRole::Admin).await? }))
+}
+
+/// Checks whether a document that the caller had access to is in the trash.
+///
+/// # Errors
+///
+/// The document is not in the trash or the caller had no access to it, which return the same error. Or the
+/// object store is unavailable.
+#[utoipa::path(get, path = "/trash/{id}", tag = "versions", operation_id = "trash_status",
+    params(DocumentPath), responses((status = 200, description = "It is in the trash.", body = TrashStatus)))]
+pub async fn status(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    _: NoQuery,
+    id: Result<Path<String>, PathRejection>,
+) -> Result<Json<TrashStatus>, HttpError> {
+    let _permit = service.acquire_work_permit(&claims).await?;
+    let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Read).await?;
+    let can_restore = role(&service, &claims, &trashed) == Some(AccessRole::Admin);
+    Ok(Json(TrashStatus { title: trashed.title, can_restore }))
 }
 
 /// Restores the most recently deleted document with this id. Its links stay revoked.
@@ -57,7 +78,7 @@ pub async fn restore(
     _: NoQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<Json<Meta>, HttpError> {
-    let trashed = last_deleted(&service, &claims, &document_id(id)?).await?;
+    let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Admin).await?;
     // A client disconnect must not leave this half done.
     let restored = task::spawn(async move {
         let meta = undelete(&service, &claims, &trashed).await?;
@@ -81,7 +102,7 @@ pub async fn purge(
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     let (id, history) = (document_id(id)?, history(&service)?);
-    let trashed = last_deleted(&service, &claims, &id).await?;
+    let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
     history.remove_from_trash(&trashed).await?;
     service.auth.audit.record(&claims, AuditAction::DeletedForever, Some(&id), "").await;
     // On failure, the next sweep retries.
@@ -93,17 +114,21 @@ async fn find(
     service: &Service,
     claims: &Claims,
     id: Option<&DocumentId>,
+    needed: AccessRole,
 ) -> Result<Vec<TrashedDocument>, HttpError> {
-    let may =
-        |it: &TrashedDocument| restored_meta(it, 0).is_ok_and(|meta| service.auth.can_restore(claims, &meta));
-    Ok(history(service)?.list_trash(id, may).await?)
+    Ok(history(service)?.list_trash(id, |it| role(service, claims, it) >= Some(needed)).await?)
+}
+
+fn role(service: &Service, claims: &Claims, trashed: &TrashedDocument) -> Option<AccessRole> {
+    service.auth.role_in_deleted(claims, &restored_meta(trashed, 0).ok()?)
 }
 
 async fn last_deleted(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
+    needed: AccessRole,
 ) -> Result<TrashedDocument, HttpError> {
-    let found = find(service, claims, Some(id)).await?.into_iter().next();
+    let found = find(service, claims, Some(id), needed).await?.into_iter().next();
     found.ok_or_else(|| HttpError::not_found("document not found in your trash"))
 }

@@ -39,7 +39,7 @@ Manage documents:
   GET    /roots/ID                                    names and sizes of additional Yjs roots
   DELETE /roots/ID                                    clear those roots; ?name= clears only one
 
-Read and write without Yjs (encode slashes in ID as %2F; see docs/API.md):
+Read and write without Yjs (encode slashes in ID as %2F; see docs/building/http-api.md):
   GET    /documents/ID/values/A1:C9                   ?as=computed, shown or formulas
   PUT    /documents/ID/values/A1                      {\"values\": [[\"tea\", 3, \"=B1*2\"]]}
   POST   /documents/ID/rows                           same body, appended after the last row
@@ -50,14 +50,14 @@ Read and write without Yjs (encode slashes in ID as %2F; see docs/API.md):
   GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
   GET    /documents/ID/conflicts                      values that concurrent edits replaced or deleted
   GET    /documents/ID/comments                       comment threads and their locations
-  POST   /documents/ID/comments                       {\"do\": \"add\", \"find\": \"Monday\", \"text\": \"Sure?\"}: docs/COMMENTS.md
+  POST   /documents/ID/comments                       {\"do\": \"add\", \"find\": \"Monday\", \"text\": \"Sure?\"}: docs/using/comments.md
   GET    /changes                                     a WebSocket that sends \"changed\" for the list, ?document=ID or ?content=ID
   GET    /webhooks                                    URLs notified when documents are created, changed or deleted
   POST   /webhooks                                    create: {\"url\": \"https://…\"}
   DELETE /webhooks/WEBHOOK
   GET    /openapi.json                                the OpenAPI specification
 
-Version history (encode slashes in ID as %2F; see docs/VERSIONS.md):
+Version history (encode slashes in ID as %2F; see docs/using/history.md):
   GET    /documents/ID/versions                       newest first; ?before=VERSION
   POST   /documents/ID/versions                       {\"name\": \"…\"}: names the current version
   GET    /documents/ID/versions/VERSION               in any /content format
@@ -65,6 +65,7 @@ Version history (encode slashes in ID as %2F; see docs/VERSIONS.md):
   GET    /documents/ID/versions/VERSION/changes       ?since=VERSION; without it, the authors of all content
   POST   /documents/ID/revert                         {\"author\": {\"id\": \"…\"}, \"since\": UNIX_MS}: reverts their edits
   GET    /trash                                       deleted documents, kept for 30 days
+  GET    /trash/ID                                    whether a document is in the trash
   POST   /trash/ID/restore
   DELETE /trash/ID                                    delete permanently, including all versions
 
@@ -75,7 +76,7 @@ Permissions, if authentication is enabled (Authorization: Bearer TOKEN, or ?toke
   PATCH  /links/ID?link=LINK                          {\"role\": \"write\"}
   DELETE /links/ID?link=LINK                          revoke the link and disconnect its users
   PUT    /sharing/ID                                  {\"owner\": \"MEMBER\", \"workspace\": \"read\", \"people\": {\"MEMBER\": \"write\"}}
-  GET    /members                                     users and API clients (docs/MEMBERS.md)
+  GET    /members                                     users and API clients (docs/using/sharing.md)
   POST   /members                                     {\"name\": \"Ben\", \"role\": \"write\"}, with \"email\" or \"program\": true
   PATCH  /members/MEMBER                              {\"name\": \"…\", \"role\": \"…\"}
   DELETE /members/MEMBER                              also revokes their sessions and links

@@ -33,7 +33,7 @@ use crate::replica::calls::call::ProblemDetails;
         shortcuts::star, shortcuts::unstar, shortcuts::opened, shortcuts::copy,
         members::list, members::add, members::change, members::remove, members::invite, members::share, members::audit,
         session::ways, session::sign_in, session::sign_out,
-        trash::list, trash::restore, trash::purge,
+        trash::list, trash::status, trash::restore, trash::purge,
         files::import, crate::api::http::documents::text_files::paste, roots::list, roots::remove,
         access::access, links::list, links::make, links::change, links::revoke,
         webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,

@@ -38,6 +38,7 @@ fn constants_are_up_to_date() {
         ("NAME_CHARS_MAX", json!(collaborator::NAME_CHARS_MAX)),
         ("PALETTE", json!(collaborator::PALETTE)),
         ("PICTURE_BYTES_MAX", json!(rustidocs_markdown::PICTURE_BYTES_MAX)),
+        ("PLACEHOLDER_NAME", json!(collaborator::PLACEHOLDER_NAME)),
         ("QUOTE_CHARS_MAX", json!(rustidocs_editor::comments::CellAnchor::QUOTE_CHARS_MAX)),
         ("REFERENCE_COLORS", json!(rustidocs_sheet::formula::references::COLORS)),
         ("SHEET_COLS_MAX", json!(limits::SHEET_COLS_MAX)),

@@ -33,9 +33,10 @@ impl SheetSession {
         self.document.set_personal_filters(&client.user.own_filters);
         let workbook = self.document.workbook();
         match request {
-            ViewRequest::Person { name, color, locale, year, dark } => {
+            ViewRequest::Person { name, color, device, locale, year, dark } => {
                 client.stale.charts |= std::mem::replace(&mut client.pictures.is_dark, dark) != dark;
-                let person = Collaborator::new(&name, color.as_deref());
+                let person = Collaborator::new(&name, color.as_deref())
+                    .identified_by(client.author.id.as_deref(), device.as_deref());
                 client.user.name.clone_from(&person.name);
                 self.people.update(client.awareness_id, |present| present.person = person);
                 client.user.context.year = year;

@@ -5,7 +5,7 @@ use std::process::Command;
 use rustidocs_runtime::testing::{Cluster, Service};
 use serde_json::{Value, json};
 
-use super::{fixture, send_request};
+use super::{send_request, stage};
 use crate::support::fixture::service_on;
 use crate::support::tokens::{forge_token, hmac_signer, token};
 use crate::support::yjs::Yjs;

@@ -133,13 +133,10 @@ export class Charts {
     }
   }
 
-  /** Items for the cell context menu. */
-  items(): MenuItem[] {
+  /** The sheet's first chart, if it has any. */
+  get first(): HTMLElement | undefined {
     const [first] = this.drawn.values()
-    return [
-      ...(this.canWrite ? [{ label: messages.chart.insert, run: () => this.insert() }] : []),
-      ...(first === undefined ? [] : [{ label: messages.chart.go, run: () => first.element.focus() }]),
-    ]
+    return first?.element
   }
 
   /** Inserts a chart of the selected cells. */

@@ -40,7 +40,7 @@ export class CommentedCells implements Subject {
     return threads.map(thread => {
       const at = this.position(thread)
       // The service has not reported a new thread yet.
-      return thread.place ?? (at !== null ? { cell: cellName(at) } : thread.comments[0]?.time === 0 ? {} : undefined)
+      return thread.place ?? (at !== null ? { cell: cellName(at) } : thread.comments[0]?.time ? undefined : {})
     })
   }
 

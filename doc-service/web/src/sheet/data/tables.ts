@@ -1,14 +1,14 @@
 // Table actions: sort, filter, fill, and freeze, move or autofit rows and columns.
 
 import { messages } from '../../messages'
-import { h, isMac } from '../../ui/dom'
-import { type MenuItem, openMenu } from '../../ui/menu'
+import type { Actions } from '../../ui/controls'
+import { h } from '../../ui/dom'
 import { lengthOf } from '../grid/cell'
 import type { Grid } from '../grid/grid'
 import type { LineHandlers } from '../grid/handles'
 import { Outline } from '../grid/outline'
 import { type Model, rectangle } from '../model'
-import type { Axis, Columns, FilterChoices, KeptFilter, ShownCell, TableOperation } from '../protocol'
+import type { Axis, Columns, FilterChoices, SavedFilter, ShownCell, TableOperation } from '../protocol'
 import type { CellPosition, Command, Range, SheetRequest, Update } from '../sync/requests'
 import { openFilter } from './filter-popover'
 import { promptSort } from './sort-dialog'
@@ -17,8 +17,6 @@ interface Handlers {
   dispatch: (command: Command) => boolean
   request: (question: SheetRequest) => void
   canWrite: () => boolean
-  /** Menu anchor at the active cell. */
-  menuAt: () => { left: number; right: number; top: number; bottom: number }
 }
 
 /** Horizontal padding in an autofitted column, in pixels. */
@@ -31,7 +29,7 @@ export class Tables implements LineHandlers {
   private columns: ((columns: Columns) => void) | null = null
   private choices: ((choices: FilterChoices) => void) | null = null
   private readonly outline: Outline
-  private kept: KeptFilter[] = []
+  private kept: SavedFilter[] = []
 
   constructor(
     private readonly model: Model,
@@ -87,51 +85,28 @@ export class Tables implements LineHandlers {
     return true
   }
 
-  /** Items for the cell context menu. Read-only users can still filter. */
-  items(): MenuItem[] {
-    const { tables } = messages
-    const more = (label: string, items: () => MenuItem[]): MenuItem => ({
-      label: `${label}…`,
-      run: () => {
-        openMenu(label, items(), this.on.menuAt(), { focus: () => this.grid.focus() })
+  /** Handlers for the toolbar and the cell menu. */
+  actions(): Actions {
+    return {
+      ...this.outline.actions(),
+      sortUp: () => this.sort(false),
+      sortDown: () => this.sort(true),
+      sort: () => this.promptSort(),
+      filter: () => this.toggleFilter(),
+      insertRowsBelow: () => this.lines('insert_after', 'rows'),
+      insertColsRight: () => this.lines('insert_after', 'cols'),
+      moveUp: () => this.step('rows', true),
+      moveDown: () => this.step('rows', false),
+      moveLeft: () => this.step('cols', true),
+      moveRight: () => this.step('cols', false),
+      freezeRows: () => this.freeze('rows'),
+      freezeCols: () => this.freeze('cols'),
+      unfreeze: () => {
+        this.send({ what: 'freeze', axis: 'rows', count: 0 })
+        this.send({ what: 'freeze', axis: 'cols', count: 0 })
       },
-    })
-    const filter: MenuItem = {
-      label: tables.filter,
-      keys: isMac ? '⇧⌘L' : `${messages.ctrl}+⇧+L`,
-      run: () => this.toggleFilter(),
+      fit: () => this.fit('cols', rectangle(this.model.selection).left, rectangle(this.model.selection).right),
     }
-    if (!this.on.canWrite()) return [filter]
-    const entry = (label: string, run: () => void, keys?: string): MenuItem => ({
-      label,
-      run,
-      ...(keys === undefined ? {} : { keys }),
-    })
-    const alt = (arrow: string): string => `${isMac ? '⌥' : 'Alt+'}${arrow}`
-    return [
-      more(tables.sortAndFilter, () => [
-        entry(tables.sortUp, () => this.sort(false)),
-        entry(tables.sortDown, () => this.sort(true)),
-        entry(`${tables.sortBy}…`, () => this.promptSort()),
-        filter,
-      ]),
-      more(tables.lines, () => [
-        entry(tables.insertBelow, () => this.lines('insert_after', 'rows')),
-        entry(tables.insertAfter, () => this.lines('insert_after', 'cols')),
-        entry(tables.moveUp, () => this.step('rows', true), alt('↑')),
-        entry(tables.moveDown, () => this.step('rows', false), alt('↓')),
-        entry(tables.moveLeft, () => this.step('cols', true), alt('←')),
-        entry(tables.moveRight, () => this.step('cols', false), alt('→')),
-        entry(tables.freezeRows, () => this.freeze('rows')),
-        entry(tables.freezeCols, () => this.freeze('cols')),
-        entry(tables.unfreeze, () => {
-          this.send({ what: 'freeze', axis: 'rows', count: 0 })
-          this.send({ what: 'freeze', axis: 'cols', count: 0 })
-        }),
-        entry(tables.fit, () => this.fit('cols', rectangle(this.model.selection).left, rectangle(this.model.selection).right)),
-      ]),
-      more(messages.outline.title, () => this.outline.items()),
-    ]
   }
 
   fill(into: [CellPosition, CellPosition], copies: boolean): void {

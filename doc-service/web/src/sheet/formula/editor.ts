@@ -4,7 +4,7 @@ import { messages } from '../../messages'
 import { h } from '../../ui/dom'
 import type { Selection } from '../model'
 import { cellName, parseCellName, rangeName, sheetPrefix } from '../names'
-import type { FollowedDraft } from '../protocol'
+import type { RebasedDraft } from '../protocol'
 import type { Cell, CellPosition, SheetRequest } from '../sync/requests'
 import { expectsOperand } from './caret'
 import { FormulaHelp } from './help'
@@ -213,7 +213,7 @@ export class Editor {
   }
 
   /** Applies the adjusted formula, unless the user has edited it since. */
-  follow({ sent, sent_in: layout, text, marks, layout_id: now }: FollowedDraft): void {
+  follow({ sent, sent_in: layout, text, marks, layout_id: now }: RebasedDraft): void {
     const { target, focused, pointed } = this
     if (!this.isEditing || target?.layout !== layout || focused.value !== sent) return
     target.layout = now

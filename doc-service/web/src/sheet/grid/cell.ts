@@ -78,7 +78,9 @@ const fontsOf = (font: string | undefined): string => font?.replace(/^[^,]*/, '"
 
 /** Draws a cell's fill, which hides the gridlines, and its data bar. */
 function paint({ style }: HTMLElement, { fill, bar }: Pick<ShownCell, 'fill' | 'bar'>): void {
-  style.backgroundColor = style.borderColor = isColor(fill) ? fill : ''
+  style.setProperty('--light-fill', isColor(fill) ? fill : '')
+  style.setProperty('--dark-fill', isColor(fill) ? darkFill(fill) : '')
+  style.backgroundColor = style.borderColor = isColor(fill) ? 'var(--fill)' : ''
   style.backgroundImage =
     bar === undefined ? '' : `linear-gradient(90deg, #0000 ${bar.from * 100}%, ${bar.color}b3 0 ${bar.to * 100}%, #0000 0)`
 }
@@ -124,10 +126,23 @@ function drawLines(element: HTMLElement, borders: Borders | undefined): void {
 }
 
 function colorText(element: HTMLElement, color: string | undefined, fill: string | undefined): void {
-  // Keep explicit colors, as other apps do. Only the dark mode background was not chosen by a user.
+  // Keep explicit colors, as other apps do. Only the dark mode backgrounds were not chosen by a user.
   const own = isColor(color) ? color : isColor(fill) ? textColorOn(fill) : ''
   element.style.setProperty('--in-light', own)
-  element.style.setProperty('--in-dark', isColor(color) && !isColor(fill) ? readable(color, DARK_PAGE) : own)
+  const behind = isColor(fill) ? darkFill(fill) : DARK_PAGE
+  const inDark = own === '' || behind === fill ? own : isColor(color) ? readable(color, behind) : textColorOn(behind)
+  element.style.setProperty('--in-dark', inDark)
+}
+
+/** A fill in dark mode, as in the desktop app. Pale colors keep their hue but turn dark, and white becomes the background. */
+function darkFill(fill: string): string {
+  const color = parts(fill)
+  const shift = (Math.max(...color) + Math.min(...color) - 1) * (1 - parts(DARK_PAGE)[1]!)
+  const hex = (part: number): string =>
+    Math.round((part - shift) * 255)
+      .toString(16)
+      .padStart(2, '0')
+  return shift > 0 ? `#${color.map(hex).join('')}` : fill
 }
 
 /** Text width in pixels. Estimated for short strings, unless it must be exact. */

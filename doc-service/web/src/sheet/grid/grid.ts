@@ -9,8 +9,9 @@ import type { Axis as AxisName } from '../protocol'
 import type { CellPosition } from '../sync/requests'
 import { renderCell } from './cell'
 import { type FrozenExtent, frozenExtent, withFrozen } from './frozen'
-import { Marks } from './overlays'
 import { drawGroups, widthOf } from './outline'
+import { Marks } from './overlays'
+import { anchorLines } from './viewport'
 
 /** Column header height in pixels. */
 export const HEAD = 26
@@ -90,7 +91,12 @@ export class Grid {
       },
       this.head,
     )
-    this.sheet = h('div', { class: 'grid-sheet' }, this.table, ...this.marks.elements)
+    this.sheet = h(
+      'div',
+      { class: 'grid-sheet', onpointermove: this.marks.hover, onpointerleave: this.marks.hover },
+      this.table,
+      ...this.marks.elements,
+    )
     this.element = h('div', { class: 'grid', tabindex: -1, onscroll: () => this.draw() }, this.sheet, this.opening, this.standIn)
     this.element.addEventListener(
       'pointerdown',
@@ -234,6 +240,17 @@ export class Grid {
     const [left, top] = [x - place.left - this.side, y - place.top - HEAD]
     const { width, height } = this.fixed
     return [left < width ? left : left + this.element.scrollLeft, top < height ? top : top + this.element.scrollTop]
+  }
+
+  /** Returns a function that scrolls along with the cells visible now. A grid at the start of the sheet stays there. */
+  anchor(): () => void {
+    const { element, model } = this
+    const { top, bottom, left, right } = this.visible()
+    const [rows, cols] = [anchorLines(model, 'rows', top, bottom), anchorLines(model, 'cols', left, right)]
+    return () => {
+      const [x, y] = [element.scrollLeft > 0 ? cols() : 0, element.scrollTop > 0 ? rows() : 0]
+      if (x !== 0 || y !== 0) element.scrollBy(x, y)
+    }
   }
 
   /** Scrolls a cell into view. */

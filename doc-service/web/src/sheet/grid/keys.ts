@@ -1,13 +1,13 @@
 // Keyboard navigation. `shared/sheet/src/grid/navigation.tsv` keeps it in sync with the desktop app.
 
 import type { Model, Selection } from '../model'
-import type { Way } from '../protocol'
+import type { ArrowDirection } from '../protocol'
 import type { CellPosition } from '../sync/requests'
 
-const WAYS: Record<string, Way> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
+const WAYS: Record<string, ArrowDirection> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
 
 /** The next cell in a direction. A merged cell counts as one step. */
-export function next({ merges, rows, cols }: Model, at: CellPosition, way: Way): CellPosition {
+export function next({ merges, rows, cols }: Model, at: CellPosition, way: ArrowDirection): CellPosition {
   const [row, col] = merges.edge(at, way)
   switch (way) {
     case 'up':
@@ -79,6 +79,6 @@ export class TabRun {
 }
 
 /** The direction of Ctrl+arrow, or `null`. */
-export function jump({ key, ctrlKey, metaKey }: KeyboardEvent): Way | null {
+export function jump({ key, ctrlKey, metaKey }: KeyboardEvent): ArrowDirection | null {
   return ctrlKey || metaKey ? (WAYS[key] ?? null) : null
 }

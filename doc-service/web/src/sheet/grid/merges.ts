@@ -1,7 +1,7 @@
 // Merged cells: ranges that are shown as their first cell.
 
 import type { Rectangle } from '../model'
-import type { Way } from '../protocol'
+import type { ArrowDirection } from '../protocol'
 import type { CellPosition } from '../sync/requests'
 
 /** First row and column, last row and column. */
@@ -44,7 +44,7 @@ export class Merges {
   }
 
   /** The last cell that an arrow key passes before it leaves a merged cell. */
-  edge(at: CellPosition, way: Way): CellPosition {
+  edge(at: CellPosition, way: ArrowDirection): CellPosition {
     const range = this.at(at)
     if (range === undefined) return at
     switch (way) {

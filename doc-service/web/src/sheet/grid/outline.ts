@@ -1,8 +1,7 @@
 // Row and column groups: header brackets and collapse/expand buttons.
 
-import { messages } from '../../messages'
-import { h, isMac } from '../../ui/dom'
-import type { MenuItem } from '../../ui/menu'
+import type { Actions } from '../../ui/controls'
+import { h } from '../../ui/dom'
 import type { Model } from '../model'
 import type { Axis, OutlineChange } from '../protocol'
 import type { Range, ShownGroup } from '../sync/requests'
@@ -103,21 +102,15 @@ export class Outline {
   }
 
   /** The menu items. */
-  items(): MenuItem[] {
-    const { outline } = messages
-    const entry = (label: string, change: OutlineChange, arrow: string, axis?: Axis): MenuItem => ({
-      label,
-      run: () => this.dispatch(change, axis),
-      keys: `${isMac ? '⌥⇧' : 'Alt+⇧+'}${arrow}`,
-    })
-    return [
-      entry(outline.groupRows, 'group', '→', 'rows'),
-      entry(outline.ungroupRows, 'ungroup', '←', 'rows'),
-      entry(outline.groupCols, 'group', '→', 'cols'),
-      entry(outline.ungroupCols, 'ungroup', '←', 'cols'),
-      entry(outline.collapse, 'collapse', '↑'),
-      entry(outline.expand, 'expand', '↓'),
-    ]
+  actions(): Actions {
+    return {
+      groupRows: () => this.dispatch('group', 'rows'),
+      ungroupRows: () => this.dispatch('ungroup', 'rows'),
+      groupCols: () => this.dispatch('group', 'cols'),
+      ungroupCols: () => this.dispatch('ungroup', 'cols'),
+      collapse: () => this.dispatch('collapse'),
+      expand: () => this.dispatch('expand'),
+    }
   }
 
   /** The axis defaults to columns if entire columns are selected, otherwise rows. */

@@ -23,6 +23,14 @@ export class Marks {
   draw(model: Model): void {
     this.layers.forEach(layer => layer.draw(model))
   }
+
+  /** Shows the names of the users whose selections are under the pointer. */
+  readonly hover = ({ clientX: x, clientY: y, type }: PointerEvent): void => {
+    for (const outline of this.layers.flatMap(layer => [...layer.others.values()])) {
+      const { left, right, top, bottom } = outline.getBoundingClientRect()
+      outline.classList.toggle('is-hovered', type === 'pointermove' && x >= left && x < right && y >= top && y < bottom)
+    }
+  }
 }
 
 /** The overlays in one pane, clipped to it. */
@@ -36,7 +44,8 @@ class Layer {
   private readonly filling = h('div', { class: 'grid-filling' })
   private readonly dropping = h('div', { class: 'grid-dropping' })
   private buttons: HTMLElement[] = []
-  private others = new Map<string, HTMLElement>()
+  /** The outlines of remote selections. */
+  others = new Map<string, HTMLElement>()
 
   constructor(
     private readonly grid: Grid,

@@ -34,7 +34,7 @@ export type SheetRequest = (protocol.ViewRequest | Extract<protocol.Command, { d
 }
 
 /** A message from the service, containing only changes. */
-export type Update = protocol.ViewUpdate & Partial<protocol.Progress>
+export type Update = protocol.ViewUpdate & Partial<protocol.ActionProgress>
 
 /** First and last row or column, level, and whether the group is collapsed. */
 export type ShownGroup = NonNullable<Update['groups']>[0][number]

@@ -2,10 +2,11 @@
 
 import { review } from '../../comments/subject'
 import { messages } from '../../messages'
+import type { Actions } from '../../ui/controls'
 import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
 import { icon } from '../../ui/icons'
-import { type MenuItem, openMenu } from '../../ui/menu'
+import { openMenu } from '../../ui/menu'
 import { CommentedCells } from '../data/comments'
 import { isNewName, openNames } from '../data/names-list'
 import { Notes } from '../data/notes'
@@ -101,32 +102,24 @@ export class CellTools {
     if (act({ do: 'name_cells', sheet: model.view.sheet, range: model.range(), name })) say(messages.grid.named(name))
   }
 
-  items(): MenuItem[] {
+  /** Handlers for the cell menu. */
+  actions(): Actions {
     const { model, canWrite, dispatch: act } = this.page
     // The dialog shows formulas in the current layout.
     const { layout } = model
-    const names = {
-      label: messages.grid.names,
-      run: () =>
+    return {
+      names: () =>
         openNames(model.names, rangeName([model.selection.active, model.selection.extent]), canWrite(), {
           goTo: name => this.goTo(name),
           define: (name, formula) => {
             act({ do: 'define_name', sheet: model.view.sheet, name, formula, layout_id: layout })
           },
         }),
+      comment: () => review.begin(),
+      note: () => this.page.whenLoaded(() => this.note()),
+      deleteNotes: () => act({ do: 'delete_notes', sheet: model.view.sheet, range: model.range() }),
+      dropdown: () => this.page.whenLoaded(() => this.promptChoices()),
     }
-    if (!canWrite()) return [names]
-    return [
-      { label: messages.grid.note, keys: `${messages.ctrl}+Alt+C`, run: () => this.page.whenLoaded(() => this.note()) },
-      {
-        label: messages.grid.deleteNotes,
-        run: () => {
-          act({ do: 'delete_notes', sheet: model.view.sheet, range: model.range() })
-        },
-      },
-      { label: messages.grid.choices, run: () => this.page.whenLoaded(() => this.promptChoices()) },
-      names,
-    ]
   }
 
   /** The active cell's dropdown. In a filter header, the filter opens instead. */

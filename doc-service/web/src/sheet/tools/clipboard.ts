@@ -2,9 +2,9 @@
 // Google Sheets and Excel read and write.
 
 import { messages } from '../../messages'
+import { shortcut } from '../../ui/controls'
 import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
-import { shortcut } from './menu'
 
 /** Clipboard formats for copied cells. */
 export interface ClipboardFormats {
@@ -65,7 +65,7 @@ async function promptPaste(): Promise<ClipboardFormats | null> {
     const field = h('input', { type: 'text', autocomplete: 'off', autofocus: true, onpaste })
     const dialog = openDialog(messages.grid.paste, [
       h('label', { class: 'field' }, messages.grid.pasteHere, field),
-      h('p', { class: 'hint' }, messages.grid.pasteHint(shortcut('V'))),
+      h('p', { class: 'hint' }, messages.grid.pasteHint(shortcut('Ctrl+V'))),
     ])
     dialog.addEventListener('close', () => resolve(forms))
   })

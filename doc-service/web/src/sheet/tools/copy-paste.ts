@@ -1,14 +1,14 @@
 // Copies, pastes and prints cells. Only the service can generate the formats.
 
 import { messages } from '../../messages'
+import { shortcut } from '../../ui/controls'
 import { h, notify } from '../../ui/dom'
 import { hold } from '../../ui/type-ahead'
 import { type Model, rectangle } from '../model'
-import type { Forms } from '../protocol'
+import type { ClipboardFormats } from '../protocol'
 import type { PendingRequests } from '../sync/pending-requests'
 import type { Command, SheetRequest, Update } from '../sync/requests'
 import { normalizeLineEndings, writeFormats } from './clipboard'
-import { shortcut } from './menu'
 import { printPages } from './print'
 
 interface Page {
@@ -21,12 +21,12 @@ interface Page {
 
 /** A page's clipboard and printing. */
 export class ClipboardController {
-  readonly paper = h('div', { class: 'paper' }, messages.grid.printHint(shortcut('P')))
+  readonly paper = h('div', { class: 'paper' }, messages.grid.printHint(shortcut('Ctrl+P')))
   readonly spoken = h('span', { class: 'unseen', role: 'status' })
   /** The response to the latest request for formats. */
-  private answer: Forms | undefined
+  private answer: ClipboardFormats | undefined
   /** The last copy, and when it reached the clipboard. */
-  private copied: { forms: Forms; since: number } | null = null
+  private copied: { forms: ClipboardFormats; since: number } | null = null
 
   constructor(private readonly page: Page) {}
 
@@ -74,7 +74,7 @@ export class ClipboardController {
     if (forms?.pages !== undefined) await printPages(this.paper, forms.pages)
   }
 
-  private async requestFormats(question: SheetRequest): Promise<Forms> {
+  private async requestFormats(question: SheetRequest): Promise<ClipboardFormats> {
     const { answers, request: ask } = this.page
     this.answer = undefined
     ask(question)

@@ -2,27 +2,24 @@
 // formatting.
 
 import { messages } from '../../messages'
+import { type Actions, type Control, handlerFor, toolButton, toolGroups } from '../../ui/controls'
 import { promptText } from '../../ui/dialog'
 import { type Child, h, setAttribute } from '../../ui/dom'
-import { type IconName, icon } from '../../ui/icons'
+import { icon } from '../../ui/icons'
 import { type MenuItem, openPanel } from '../../ui/menu'
-import type { Border, BorderLine, Choice, NumberChoice, BorderSides, StyleChange, Tools as ToolState } from '../protocol'
+import type { Border, BorderLine, BorderSides, Choice, NumberChoice, StyleChange, ToolbarState as ToolState } from '../protocol'
 import type { Restyle } from '../sync/requests'
 import { lineOf, PALETTE, swatch } from './formatting'
-import { shortcut } from './menu'
-
-/** Table buttons, by icon name. */
-export type DataTool = 'sortUp' | 'sortDown' | 'filter' | 'freeze' | 'chart' | 'table'
 
 interface Handlers {
   /** Formats the selected cells. */
   restyle: (change: Restyle) => void
   /** Runs a callback once the toolbar reflects the active cell. */
   whenLoaded: (run: () => void) => void
-  /** Opens conditional formatting. */
-  conditions: () => void
-  /** Acts on the table around the selected cells. */
-  data: (what: DataTool) => void
+  /** Handlers for the buttons that do not format cells. */
+  actions: Actions
+  /** Runs one of those handlers. */
+  run: (action: () => void) => void
   settings: () => MenuItem[]
   /** Returns focus to the grid. */
   focus: () => void
@@ -39,8 +36,18 @@ interface Entry {
   run: () => void
 }
 
-/** Text used as an icon. CSS draws it, so screen readers announce only the button's name. */
-const textIcon = (letters: string): HTMLElement => h('span', { 'data-letters': letters })
+/** Buttons that are pressed while the active cell has a style. */
+const TOGGLES = {
+  bold: 'bold',
+  italic: 'italic',
+  underline: 'underline',
+  strike: 'strike',
+  wrap: 'wrap',
+  merge: 'merged',
+} as const
+
+/** A menu's content, and the buttons in it. */
+type Panel = [Child[], HTMLButtonElement[]]
 
 /** The toolbar. */
 export class Tools {
@@ -49,93 +56,77 @@ export class Tools {
   private formats: NumberChoice[] = []
   /** Line style for the next border. */
   private border: Border = { k: 'thin' }
-  private readonly number = h('span')
-  private readonly numberMenu = this.menu('down', messages.formatting.number, () => this.numbers())
-  private readonly size = h('span')
-  private readonly sizeMenu = this.menu('down', messages.formatting.font, () => this.fonts())
-  private readonly toggles: Array<[HTMLButtonElement, (state: Partial<ToolState>) => boolean]> = []
-  private readonly fewer = this.button(messages.formatting.fewer, [textIcon('.0')], () => this.decimals('fewer'))
-  private readonly more = this.button(messages.formatting.more, [textIcon('.00')], () => this.decimals('more'))
-  private readonly currency = this.button(`${messages.formatting.choices.currency} (${shortcut('⇧4')})`, ['$'], () =>
-    this.choose('currency'),
-  )
-  private readonly color = this.menu('letters', messages.formatting.color, () =>
-    this.colors('color', messages.formatting.usualColor, 1),
-  )
-  private readonly fill = this.menu('bucket', messages.formatting.fill, () => this.colors('fill', messages.formatting.noColor, 2))
+  private readonly buttons: Record<string, HTMLButtonElement> = {}
 
   constructor(private readonly on: Handlers) {
     const { formatting } = messages
-    this.numberMenu.classList.add('number-format')
-    this.numberMenu.prepend(this.number)
-    this.sizeMenu.classList.add('font-size')
-    this.sizeMenu.prepend(this.size)
-    const { sortUp, sortDown, filter } = messages.tables
-    const data = { sortUp, sortDown, filter, freeze: formatting.freeze, chart: messages.chart.insert, table: formatting.table }
-    const percent = this.button(`${formatting.choices.percent} (${shortcut('⇧5')})`, ['%'], () => this.choose('percent'))
-    const group = (...buttons: HTMLElement[]): HTMLElement => h('div', { class: 'tools' }, ...buttons)
+    const menus: Record<string, () => Panel> = {
+      numberFormat: () => this.numbers(),
+      font: () => this.fonts(),
+      textColor: () => this.colors('color', formatting.usualColor, 1),
+      fillColor: () => this.colors('fill', formatting.noColor, 2),
+      borders: () => this.borders(),
+      alignLeft: () => this.positions(),
+      settings: () => this.list(on.settings()),
+    }
+    const formats: Actions = {
+      currency: () => this.choose('currency'),
+      percent: () => this.choose('percent'),
+      fewerDecimals: () => this.decimals('fewer'),
+      moreDecimals: () => this.decimals('more'),
+      bold: () => on.restyle({ do: 'bold' }),
+      italic: () => on.restyle({ do: 'italic' }),
+      underline: () => on.restyle({ do: 'underline' }),
+      strike: () => on.restyle({ do: 'strike' }),
+      merge: () => on.whenLoaded(() => on.restyle({ do: this.state.merged === true ? 'unmerge' : 'merge' })),
+      wrap: () => on.whenLoaded(() => this.format({ wrap: this.state.wrap !== true })),
+      eraser: () => this.format('clear'),
+      link: () => this.promptLink(),
+    }
+    const create = (control: Control): HTMLButtonElement => {
+      if (control.id in menus) return this.menu(control, handlerFor(menus, control))
+      if (control.id in formats) return toolButton(control, handlerFor(formats, control))
+      const action = handlerFor(on.actions, control)
+      return toolButton(control, () => on.run(action))
+    }
+    const groups = toolGroups('sheetToolbar', control => {
+      this.buttons[control.id] = create(control)
+      return this.buttons[control.id]
+    })
     this.element = h(
       'div',
-      { class: 'sheet-tools', role: 'toolbar', 'aria-label': formatting.tools },
-      group(this.numberMenu, this.currency, percent, this.fewer, this.more),
-      group(
-        this.toggle('bold', `${messages.bold} (${shortcut('B')})`, 'bold', state => state.bold === true),
-        this.toggle('italic', `${messages.italic} (${shortcut('I')})`, 'italic', state => state.italic === true),
-        this.toggle('underline', `${formatting.underline} (${shortcut('U')})`, 'underline', state => state.underline === true),
-        this.toggle('strike', formatting.strike, 'strike', state => state.strike === true),
-        this.sizeMenu,
-      ),
-      group(
-        this.color,
-        this.fill,
-        this.menu('borders', formatting.borders, () => this.borders()),
-      ),
-      group(
-        this.menu('alignLeft', formatting.position, () => this.positions()),
-        this.toggle(
-          'wrap',
-          formatting.wrap,
-          () => ({ do: 'format', change: { wrap: this.state.wrap !== true } }),
-          state => state.wrap === true,
-        ),
-        this.toggle(
-          'merge',
-          formatting.merge,
-          () => ({ do: this.state.merged === true ? 'unmerge' : 'merge' }),
-          state => state.merged === true,
-        ),
-        this.button(`${formatting.clear} (${shortcut('\\')})`, [icon('eraser')], () => this.format('clear')),
-        this.button(formatting.conditions.title, [icon('conditions')], () => this.on.conditions()),
-      ),
-      group(
-        ...(Object.keys(data) as DataTool[]).map(what => this.button(data[what], [icon(what)], () => this.on.data(what))),
-        this.button(`${formatting.link} (${shortcut('K')})`, [icon('link')], () => this.promptLink()),
-        this.menu('settings', formatting.settings, () => this.list(this.on.settings())),
-      ),
+      { class: 'toolbar sheet-tools', role: 'toolbar', 'aria-label': formatting.tools },
+      h('div', { class: 'tool-row' }, ...groups),
     )
+    this.setFormats([])
     this.show({})
   }
 
   /** Reflects the active cell's formatting. */
   show(state: Partial<ToolState>): void {
     this.state = state
-    for (const [button, isOn] of this.toggles) button.setAttribute('aria-pressed', String(isOn(state)))
-    const { choice = 'general' } = state
-    this.number.textContent = choice === null ? messages.formatting.custom : messages.formatting.choices[choice]
-    setAttribute(this.numberMenu, 'aria-label', `${messages.formatting.number}: ${this.number.textContent}`)
-    this.size.textContent = String((state.size ?? 22) / 2)
-    setAttribute(this.sizeMenu, 'aria-label', `${messages.formatting.font}: ${this.size.textContent}`)
-    this.fewer.disabled = state.fewer == null
-    this.more.disabled = state.more == null
-    this.color.style.setProperty('--chosen', state.color ?? 'currentcolor')
-    this.fill.style.setProperty('--chosen', state.fill ?? 'transparent')
+    for (const [id, style] of Object.entries(TOGGLES))
+      this.buttons[id]?.setAttribute('aria-pressed', String(state[style] === true))
+    const { font, textColor, fillColor } = this.buttons
+    const size = String((state.size ?? 22) / 2)
+    if (font?.textContent !== size) font?.replaceChildren(size, icon('down'))
+    font?.setAttribute('aria-label', `${font.title}: ${size}`)
+    textColor?.style.setProperty('--chosen', state.color ?? 'currentcolor')
+    fillColor?.style.setProperty('--chosen', state.fill ?? 'currentcolor')
+    this.enable('fewerDecimals', state.fewer != null)
+    this.enable('moreDecimals', state.more != null)
+  }
+
+  /** Enables or disables a button. */
+  enable(id: string, isEnabled: boolean): void {
+    this.buttons[id]?.toggleAttribute('disabled', !isEnabled)
   }
 
   /** Sets the number formats for the user's locale. */
   setFormats(formats: NumberChoice[]): void {
     this.formats = formats
     const symbol = /[^\d.,\s]+/.exec(formats.find(({ choice }) => choice === 'currency')?.example ?? '')?.[0]
-    this.currency.textContent = symbol ?? '$'
+    this.buttons.currency?.replaceChildren(symbol ?? '$')
   }
 
   /** Handles a Ctrl shortcut. Returns false if unhandled. */
@@ -170,45 +161,15 @@ export class Tools {
 
   // Buttons
 
-  private button(name: string, content: Child[], run: (event: MouseEvent) => void): HTMLButtonElement {
-    return h(
-      'button',
-      {
-        // Keep focus in the grid.
-        type: 'button',
-        class: 'tool',
-        'aria-label': name,
-        title: name,
-        onpointerdown: event => event.preventDefault(),
-        onclick: run,
-      },
-      ...content,
-    )
-  }
-
-  private toggle(
-    name: IconName,
-    label: string,
-    change: 'bold' | 'italic' | 'underline' | 'strike' | (() => Restyle),
-    isOn: (state: Partial<ToolState>) => boolean,
-  ): HTMLButtonElement {
-    const button = this.button(label, [icon(name)], () => {
-      if (typeof change === 'string') this.on.restyle({ do: change })
-      else this.on.whenLoaded(() => this.on.restyle(change()))
-    })
-    this.toggles.push([button, isOn])
-    return button
-  }
-
-  private menu(name: IconName, label: string, open: () => [Child[], HTMLButtonElement[]]): HTMLButtonElement {
+  private menu(control: Control, open: () => Panel): HTMLButtonElement {
     let close: (() => void) | null = null
-    const button = this.button(label, [icon(name)], () => {
+    const button = toolButton(control, () => {
       if (close !== null) return close()
       button.setAttribute('aria-expanded', 'true')
       const { left, top, bottom } = button.getBoundingClientRect()
       const [content, entries] = open()
       close = openPanel(
-        label,
+        control.label,
         content,
         entries,
         { left, right: left, top, bottom },
@@ -256,7 +217,7 @@ export class Tools {
 
   // Menus
 
-  private numbers(): [Child[], HTMLButtonElement[]] {
+  private numbers(): Panel {
     const { formatting } = messages
     const entries = this.formats.map(({ choice, code, example }) =>
       this.entry({
@@ -276,12 +237,12 @@ export class Tools {
     return [entries, entries]
   }
 
-  private list(items: MenuItem[]): [Child[], HTMLButtonElement[]] {
+  private list(items: MenuItem[]): Panel {
     const entries = items.map(({ label, run }) => this.entry({ name: label, content: [label], run }))
     return [entries, entries]
   }
 
-  private fonts(): [Child[], HTMLButtonElement[]] {
+  private fonts(): Panel {
     const item = (label: string, change: StyleChange): MenuItem => ({ label, run: () => this.format(change) })
     return this.list([
       ...[8, 9, 10, 11, 12, 14, 18, 24, 36].map(points => item(String(points), { size: 2 * points })),
@@ -304,7 +265,7 @@ export class Tools {
     })
   }
 
-  private colors(what: 'color' | 'fill', none: string, column: 1 | 2): [Child[], HTMLButtonElement[]] {
+  private colors(what: 'color' | 'fill', none: string, column: 1 | 2): Panel {
     const change = (color: string | null): StyleChange => (what === 'color' ? { color } : { fill: color })
     const usual = this.entry({ name: none, content: [none], run: () => this.format(change(null)) })
     const colors = PALETTE.map(shade =>
@@ -321,12 +282,12 @@ export class Tools {
     ]
   }
 
-  private borders(): [Child[], HTMLButtonElement[]] {
+  private borders(): Panel {
     const { formatting } = messages
     const sides = SIDES.map(side =>
       this.entry({
         name: formatting.sides[side],
-        content: [h('i', { class: `sides of-${side}` })],
+        content: [icon(side === 'all' ? 'borders' : side === 'none' ? 'noBorder' : `${side}Border`)],
         run: () => this.format({ borders: side === 'none' ? ['all', null] : [side, this.border] }),
       }),
     )
@@ -374,7 +335,7 @@ export class Tools {
     ]
   }
 
-  private positions(): [Child[], HTMLButtonElement[]] {
+  private positions(): Panel {
     const { positions } = messages.formatting
     const across = (
       [

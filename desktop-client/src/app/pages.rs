@@ -1,0 +1,237 @@
+//! Switching documents. Recent pages are hidden rather than closed, so they keep their undo history,
+//! selection and scroll position.
+
+use std::rc::Rc;
+
+use gtk::prelude::*;
+use relm4::gtk;
+use relm4::prelude::*;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::other_roots::OtherRoots;
+use rustidocs_sheet::{InputContext, Locale};
+use shared::names::DocumentId;
+
+use super::{App, AppMsg};
+use crate::i18n::tr;
+use crate::page::{PageInput, PageOutput};
+use crate::session::collaborator::Peer;
+use crate::session::limits::HIDDEN_PAGES_MAX;
+use crate::session::replica::{BrokenReplica, SheetReplica, TextReplica};
+use crate::session::status::DocumentStatus;
+use crate::session::{DocumentEntry, DocumentHandle, OpeningId, SendError};
+use crate::sheet::page::{SheetInit, SheetPage};
+use crate::text::{TextInit, TextPage};
+use crate::ui::comments::CommentTarget;
+
+/// A document and its page.
+pub(super) struct OpenDocument {
+    pub(super) handle: DocumentHandle,
+    pub(super) page: Page,
+    /// The page's interface for comments.
+    pub(super) subject: Rc<dyn CommentTarget>,
+    pub(super) other_roots: OtherRoots,
+    pub(super) status: DocumentStatus,
+    pub(super) peers: Vec<Peer>,
+    /// True if there is something to show.
+    pub(super) ready: bool,
+    /// True if the user can edit the page.
+    pub(super) editable: bool,
+    /// The user's position from the previous run, held until the document loads.
+    pub(super) place: Option<serde_json::Value>,
+}
+
+/// A page of any kind. All kinds accept the same messages.
+pub(super) enum Page {
+    Text(Controller<TextPage>),
+    Sheet(Controller<SheetPage>),
+}
+
+impl App {
+    pub(super) fn open(
+        &mut self,
+        id: DocumentId,
+        kind: DocumentKind,
+        make: bool,
+        sender: &ComponentSender<App>,
+    ) {
+        if self.open.as_ref().is_some_and(|open| open.is(&id, kind)) {
+            self.window.fold_sidebar();
+            if let Some(open) = &self.open {
+                open.page.emit(PageInput::Focus);
+            }
+            return;
+        }
+        // The old page may submit a final edit to the session. That must happen before its room is closed.
+        self.commit_input();
+        let open = match self.take_page(&id, kind, make, sender) {
+            Ok(open) => open,
+            Err(error) => {
+                self.window.toast(&error.to_string());
+                return self.keep_page();
+            }
+        };
+        self.window.show_page(open.page.widget(), self.server.document_url(&id).is_some());
+        self.window.enable("save-file", true);
+        self.window.enable("print", true);
+        self.window.select(Some(&id));
+        self.mark_opened(&id);
+        self.open_comments(&open);
+        self.window.other_roots.show(&open.other_roots);
+        self.window.show_status(&open.status);
+        if !std::mem::take(&mut self.is_creating) {
+            self.window.discard_type_ahead();
+        }
+        self.window.keys.start_buffering();
+        open.page.emit(PageInput::Focus);
+        if let Some(previous) = self.open.replace(open).filter(|previous| previous.ready) {
+            previous.page.emit(PageInput::Online(false));
+            previous.page.emit(PageInput::Peers(Vec::new()));
+            self.hidden.insert(0, previous);
+        }
+        // The session has one room per id, whatever its kind.
+        self.hidden.retain(|hidden| hidden.handle.document != id);
+        self.hidden.truncate(HIDDEN_PAGES_MAX);
+        self.release_closed_pages();
+        self.introduce_user();
+        self.save_last_document();
+        self.show_title();
+    }
+
+    /// Commits any open cell editor, because the page is about to close.
+    pub(super) fn commit_input(&self) {
+        if let Some(open) = &self.open {
+            open.page.commit_input();
+        }
+    }
+
+    pub(super) fn close_page(&mut self) {
+        self.open = None;
+        self.release_closed_pages();
+        self.window.show_empty_state();
+        self.show_title();
+    }
+
+    pub(super) fn close_page_with_message(&mut self, words: &str) {
+        self.open = None;
+        self.release_closed_pages();
+        self.window.show_closed(words);
+        self.show_title();
+    }
+
+    /// Closes the hidden documents that are missing from a new list: they were deleted, or access was
+    /// revoked.
+    pub(super) fn close_unlisted_pages(&mut self, list: &[DocumentEntry]) {
+        self.hidden.retain(|hidden| {
+            let is_in = |list: &[DocumentEntry]| list.iter().any(|entry| entry.id == hidden.handle.document);
+            is_in(list) || !is_in(self.memory.list())
+        });
+        self.release_closed_pages();
+    }
+
+    pub(super) fn handle_hidden_output(&mut self, page: OpeningId, output: PageOutput) {
+        match output {
+            PageOutput::Notice(message) => self.window.toast(&message),
+            PageOutput::Failed(_) => self.hidden.retain(|hidden| hidden.handle.opening_id != page),
+            _ => {}
+        }
+    }
+
+    /// Switches the session to a document. Returns its hidden page, or a new one.
+    fn take_page(
+        &mut self,
+        id: &DocumentId,
+        kind: DocumentKind,
+        make: bool,
+        sender: &ComponentSender<App>,
+    ) -> Result<OpenDocument, SendError> {
+        let session = self.session.as_mut().ok_or(SendError::Ended)?;
+        if let Some(index) = self.hidden.iter().position(|hidden| hidden.is(id, kind)) {
+            session.show(&self.hidden[index].handle)?;
+            let open = OpenDocument { peers: Vec::new(), ..self.hidden.remove(index) };
+            open.page.emit(PageInput::Returned);
+            return Ok(open);
+        }
+        let handle = session.open(id.clone(), kind, make)?;
+        let Ok(page) = Page::launch(&handle, self.locale, sender) else {
+            self.close_page_with_message(tr("Couldn’t open the document."));
+            return Err(SendError::Ended);
+        };
+        Ok(OpenDocument {
+            handle,
+            subject: page.subject(),
+            page,
+            status: DocumentStatus::default(),
+            other_roots: OtherRoots::default(),
+            peers: Vec::new(),
+            ready: false,
+            editable: false,
+            place: None,
+        })
+    }
+
+    /// Lets the session close the documents that no longer have a page.
+    fn release_closed_pages(&self) {
+        if let Some(session) = &self.session {
+            session.retain(self.open.iter().chain(&self.hidden).map(|open| open.handle.opening_id).collect());
+        }
+    }
+}
+
+impl OpenDocument {
+    fn is(&self, id: &DocumentId, kind: DocumentKind) -> bool {
+        self.handle.document == *id && self.handle.kind == kind
+    }
+}
+
+impl Page {
+    fn launch(
+        handle: &DocumentHandle,
+        locale: Locale,
+        sender: &ComponentSender<App>,
+    ) -> Result<Page, BrokenReplica> {
+        let (handle, opening_id) = (handle.clone(), handle.opening_id);
+        let (to, from) = (sender.input_sender(), move |output| AppMsg::FromPage(opening_id, output));
+        Ok(match handle.kind {
+            DocumentKind::Text => {
+                let replica = TextReplica::new(handle.client)?;
+                Page::Text(TextPage::builder().launch(TextInit { handle, replica }).forward(to, from))
+            }
+            DocumentKind::Sheet => {
+                let mut replica = SheetReplica::new(handle.client)?;
+                replica.set_input_context(InputContext { locale, year: None });
+                Page::Sheet(SheetPage::builder().launch(SheetInit { handle, replica }).forward(to, from))
+            }
+        })
+    }
+
+    fn subject(&self) -> Rc<dyn CommentTarget> {
+        match self {
+            Page::Text(page) => page.model().subject(),
+            Page::Sheet(page) => page.model().subject(),
+        }
+    }
+
+    fn widget(&self) -> &gtk::Widget {
+        match self {
+            Page::Text(page) => page.widget().upcast_ref(),
+            Page::Sheet(page) => page.widget().upcast_ref(),
+        }
+    }
+
+    /// Commits text that is still being typed. This is a direct call, because a message would go unread once
+    /// the page is gone.
+    pub(super) fn commit_input(&self) {
+        match self {
+            // In a text document, every keystroke is committed immediately.
+            Page::Text(_) => {}
+            Page::Sheet(page) => page.model().commit_input(),
+        }
+    }
+
+    pub(super) fn emit(&self, input: PageInput) {
+        match self {
+            Page::Text(page) => page.emit(input),
+            Page::Sheet(page) => page.emit(input),
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! The local user: asking for their name, and showing it to collaborators.
+
+use adw::prelude::*;
+use hyper::Method;
+use relm4::prelude::*;
+use relm4::{adw, gtk};
+use rustidocs_document::users::Access;
+use rustidocs_document::users::collaborator::PLACEHOLDER_NAME;
+use rustidocs_runtime::rng::random_u64;
+use serde_json::json;
+
+use super::prompts::run_after_prompt;
+use super::{App, AppMsg};
+use crate::command_line::DesktopArgs;
+use crate::i18n::tr;
+use crate::page::PageInput;
+use crate::session::presence::USER;
+use crate::session::status::ConnectionStatus;
+use crate::session::{Api, Collaborator, colors};
+use crate::text::preferences::{load, store};
+use crate::ui::accessible::icon_button;
+use crate::ui::dialogs;
+
+const NAME: &str = "name";
+const DEVICE: &str = "device";
+/// Set once the user has dismissed the prompt.
+const DISMISSED: &str = "name-prompt-dismissed";
+
+/// Adds the saved name, unless `--name` overrides it, and this computer's id.
+pub(super) fn restore(user: &Collaborator, flags: &DesktopArgs) -> Collaborator {
+    let name = flags.name.clone().or_else(|| load(NAME)).unwrap_or_else(|| user.name.clone());
+    let device = load(DEVICE).unwrap_or_else(|| {
+        let device = random_u64();
+        store(DEVICE, device);
+        device
+    });
+    Collaborator::new(&name, flags.color.as_deref()).identified_by(None, Some(&device.to_string()))
+}
+
+/// Creates the hidden bar that asks for a name. It never takes the focus.
+pub(super) fn name_prompt() -> gtk::Box {
+    let bar = gtk::Box::builder().spacing(6).css_classes(["name-prompt"]).visible(false).build();
+    let question = gtk::Label::builder().label(tr("What name should others see?"));
+    bar.append(&question.wrap(true).xalign(0.0).hexpand(true).build());
+    let enter = gtk::Button::builder().label(tr("Enter name…")).action_name("win.your-name");
+    bar.append(&enter.focus_on_click(false).build());
+    let dismiss = icon_button("window-close-symbolic", tr("Not now"));
+    dismiss.add_css_class("flat");
+    dismiss.connect_clicked(|dismiss| {
+        store(DISMISSED, true);
+        dismiss.parent().inspect(|bar| bar.set_visible(false));
+    });
+    bar.append(&dismiss);
+    bar
+}
+
+impl App {
+    /// Publishes the user's name in the open document, and asks for one if there is none yet.
+    pub(super) fn introduce_user(&self) {
+        let Some(open) = &self.open else { return };
+        // A busy session keeps the previous name.
+        let _ = open.handle.set_presence(USER, json!(self.user()));
+        let Access { member, name, .. } = &open.status.access;
+        let needs_name = match member {
+            Some(_) => name.as_deref() == Some(PLACEHOLDER_NAME),
+            None => name.is_none() && load::<String>(NAME).is_none(),
+        };
+        let can_ask = self.start.flags.name.is_none() && load(DISMISSED) != Some(true);
+        let is_online = open.status.connection == ConnectionStatus::Online;
+        self.window.name_prompt.set_visible(needs_name && can_ask && is_online);
+        self.window.enable("your-name", member.is_some() || name.is_none());
+        self.show_peers();
+    }
+
+    /// Shows everyone in the open document.
+    pub(super) fn show_peers(&self) {
+        let Some(open) = &self.open else { return };
+        let mut peers = open.peers.clone();
+        let user = colors::assign_colors(open.handle.client, &self.user(), &mut peers);
+        self.window.show_collaborators(&user, &peers);
+        open.page.emit(PageInput::Person(user.name));
+        open.page.emit(PageInput::Peers(peers));
+    }
+
+    /// The user as collaborators see them: a token's name and account take precedence.
+    fn user(&self) -> Collaborator {
+        let Some(open) = &self.open else { return self.person.clone() };
+        let Access { name, user, .. } = &open.status.access;
+        Collaborator::new(name.as_ref().unwrap_or(&self.person.name), self.start.flags.color.as_deref())
+            .identified_by(user.as_deref(), self.person.device.as_deref())
+    }
+
+    pub(super) fn prompt_for_name(
+        &self,
+        (root, api): (&adw::ApplicationWindow, Api),
+        sender: &ComponentSender<App>,
+    ) {
+        let member = self.open.as_ref().and_then(|open| open.status.access.member.clone());
+        let answer = dialogs::prompt(root, [tr("Your name"), "", tr("Name"), tr("_Save")], &self.user().name);
+        let to = sender.input_sender().clone();
+        run_after_prompt(answer, sender, async move |name| {
+            if let Some(id) = member {
+                api.change(Method::PATCH, &format!("/members/{id}"), json!({ "name": name })).await?;
+            }
+            to.emit(AppMsg::Renamed(name));
+            Ok(())
+        });
+    }
+
+    /// Starts using a new name.
+    pub(super) fn rename_user(&mut self, name: String, sender: &ComponentSender<App>) {
+        store(NAME, &name);
+        self.person.name = name;
+        self.introduce_user();
+        // A member's connection keeps the name that it started with.
+        if let Some(open) = self.open.as_ref().filter(|open| open.status.access.member.is_some()) {
+            let (id, kind) = (open.handle.document.clone(), open.handle.kind);
+            self.commit_input();
+            self.hidden.clear();
+            self.close_page();
+            self.open(id, kind, false, sender);
+        }
+    }
+}

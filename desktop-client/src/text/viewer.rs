@@ -1,0 +1,47 @@
+//! A read-only view of a fixed text, rendered like the editor's.
+
+use std::cell::Cell;
+
+use relm4::gtk;
+use sourceview5::prelude::*;
+
+use super::follow_color_scheme;
+use super::input::BufferBinding;
+use super::preview::{Preview, PreviewMode};
+use super::view::DocumentView;
+use crate::session::DocumentHandle;
+use crate::session::replica::{BrokenReplica, TextReplica};
+use crate::ui::accessible::named;
+
+/// Returns the view and its scrolled window. Images and charts are loaded through `handle`.
+pub(crate) fn build(
+    name: &str,
+    text: &str,
+    is_markdown: bool,
+    handle: &DocumentHandle,
+) -> Result<(gtk::TextView, gtk::ScrolledWindow), BrokenReplica> {
+    let (buffer, view): (_, DocumentView) = (sourceview5::Buffer::new(None), named(name));
+    buffer.set_highlight_matching_brackets(false);
+    buffer.set_text(text);
+    follow_color_scheme(&buffer);
+    view.set_buffer(Some(&buffer));
+    view.set_editable(false);
+    view.set_monospace(!is_markdown);
+    view.set_wrap_mode(gtk::WrapMode::WordChar);
+    view.set_pixels_below_lines(4);
+    view.add_css_class("document-text");
+    for margin in ["left-margin", "right-margin", "top-margin", "bottom-margin"] {
+        view.set_property(margin, 24);
+    }
+    let scroller = view.in_scrolled_window();
+    if is_markdown {
+        let mut replica = TextReplica::new(handle.client)?;
+        replica.splice(0, 0, text)?;
+        let preview = Preview::bind(&view, &BufferBinding::bind(&buffer, replica, handle.clone(), || {}));
+        preview.set_mode(PreviewMode::Rendered);
+        // The view's handlers have only weak references.
+        let preview = Cell::new(Some(preview));
+        scroller.connect_destroy(move |_| drop(preview.take()));
+    }
+    Ok((view.upcast(), scroller))
+}

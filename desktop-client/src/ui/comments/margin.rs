@@ -1,0 +1,36 @@
+//! Positions cards beside their lines. The web app's `comments/margin.ts` does the same.
+
+/// The space that a card needs, in pixels.
+pub(super) struct Slot {
+    /// The top of its line, unless the text is gone.
+    pub(super) line: Option<i32>,
+    /// Includes the gap below the card.
+    pub(super) height: i32,
+}
+
+/// Returns each card's top. The `active` card is level with its line, and the others make room.
+pub(super) fn stack(slots: &[Slot], active: Option<usize>) -> Vec<i32> {
+    let (mut tops, mut bottom) = (Vec::new(), None);
+    for (index, slot) in slots.iter().enumerate() {
+        let top = if active == Some(index) { slot.line.or(bottom) } else { slot.line.max(bottom) };
+        let top = top.unwrap_or(0);
+        bottom = Some(top + slot.height);
+        tops.push(top);
+    }
+    for index in (0..active.unwrap_or(0)).rev() {
+        tops[index] = tops[index].min(tops[index + 1] - slots[index].height);
+    }
+    tops
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cards_make_room_for_the_active_one_without_overlapping() {
+        let slots = [Some(10), Some(20), Some(30), Some(400), None].map(|line| Slot { line, height: 100 });
+        assert_eq!(stack(&slots, None), [10, 110, 210, 400, 500]);
+        assert_eq!(stack(&slots, Some(1)), [-80, 20, 120, 400, 500]);
+    }
+}

@@ -1,0 +1,97 @@
+//! Completes names after `@`. The web app's `comments/mentions.ts` does the same.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use gtk::prelude::*;
+use gtk::{gdk, glib};
+use relm4::gtk;
+
+use super::card::wrapping_label;
+use crate::i18n::tr;
+use crate::ui::accessible::named;
+
+const MATCHES_MAX: usize = 5;
+
+/// The names to suggest, shared by all fields.
+pub(super) type Names = Rc<RefCell<BTreeSet<String>>>;
+
+/// Creates the list that suggests names while the user types in `field`.
+pub(super) fn name_list(field: &gtk::TextView, names: Names) -> gtk::ListBox {
+    let (list, buffer): (gtk::ListBox, _) = (named(tr("Mention someone")), field.buffer());
+    list.add_css_class("comment-names");
+    list.set_can_focus(false);
+    list.set_visible(false);
+    buffer.connect_cursor_position_notify(glib::clone!(
+        #[weak]
+        list,
+        move |buffer| {
+            std::iter::from_fn(|| list.row_at_index(0)).for_each(|row| list.remove(&row));
+            let text = buffer.start_iter().text(&buffer.iter_at_mark(&buffer.get_insert()));
+            for name in completions(&text, &names.borrow()) {
+                list.append(&wrapping_label(name, &[]));
+            }
+            list.select_row(list.row_at_index(0).as_ref());
+            list.set_visible(list.selected_row().is_some());
+        }
+    ));
+    list.connect_row_activated(glib::clone!(
+        #[strong]
+        buffer,
+        move |_, row| complete(&buffer, row)
+    ));
+    let (keys, options) = (gtk::EventControllerKey::new(), list.clone());
+    keys.set_propagation_phase(gtk::PropagationPhase::Capture);
+    keys.connect_key_pressed(move |_, key, _, _| {
+        let Some(row) = options.selected_row().filter(|_| options.is_visible()) else {
+            return glib::Propagation::Proceed;
+        };
+        let select =
+            |next: Option<gtk::Widget>| options.select_row(next.and_downcast_ref::<gtk::ListBoxRow>());
+        match key {
+            gdk::Key::Return | gdk::Key::KP_Enter | gdk::Key::Tab => complete(&buffer, &row),
+            gdk::Key::Down => select(row.next_sibling().or_else(|| options.first_child())),
+            gdk::Key::Up => select(row.prev_sibling().or_else(|| options.last_child())),
+            gdk::Key::Escape => options.set_visible(false),
+            _ => return glib::Propagation::Proceed,
+        }
+        glib::Propagation::Stop
+    });
+    field.add_controller(keys);
+    list
+}
+
+fn complete(buffer: &gtk::TextBuffer, row: &gtk::ListBoxRow) {
+    let mut end = buffer.iter_at_mark(&buffer.get_insert());
+    let sign = end.backward_search("@", gtk::TextSearchFlags::empty(), None);
+    let Some(((_, mut start), name)) = sign.zip(row.child().and_downcast::<gtk::Label>()) else { return };
+    let list = row.parent();
+    buffer.begin_user_action();
+    buffer.delete(&mut start, &mut end);
+    buffer.insert_at_cursor(&format!("{} ", name.label()));
+    buffer.end_user_action();
+    // The completed name may be the start of a longer one.
+    list.inspect(|list| list.set_visible(false));
+}
+
+/// Returns the names that complete the mention at the end of `text`. Any word of a name can match.
+fn completions<'n>(text: &str, names: &'n BTreeSet<String>) -> Vec<&'n str> {
+    let mention = text.rsplit_once('@').filter(|(before, _)| !before.ends_with(char::is_alphanumeric));
+    let Some((_, typed)) = mention else { return Vec::new() };
+    let words = |text: &str| format!(" {}", text.to_lowercase());
+    let typed = words(typed);
+    names.iter().map(String::as_str).filter(|name| words(name).contains(&typed)).take(MATCHES_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn completes_any_word_of_a_name_but_not_email_addresses() {
+        let names = ["Ana Souza", "Ben"].map(str::to_owned).into();
+        let found = ["@", "Hi @sou", "@ana s", "me@b", "@Ben "].map(|it| completions(it, &names).join(","));
+        assert_eq!(found, ["Ana Souza,Ben", "Ana Souza", "Ana Souza", "", ""]);
+    }
+}

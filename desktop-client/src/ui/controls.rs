@@ -1,0 +1,137 @@
+//! Toolbars and menus, built from the table that the web app also uses.
+
+use gtk::prelude::*;
+use gtk::{gio, glib};
+use relm4::gtk;
+
+use super::accessible::named;
+use super::icons::icon;
+use crate::i18n::tr;
+
+const TABLE: &str = include_str!("../../../shared/ui/controls.tsv");
+
+/// A toolbar button or menu item.
+#[derive(Clone, Copy)]
+pub(crate) struct Control {
+    pub(crate) id: &'static str,
+    label: &'static str,
+    /// Its shortcut, such as `Ctrl+B`. Empty if it has none.
+    keys: &'static str,
+    needs: &'static str,
+}
+
+impl Control {
+    fn parse(line: &'static str) -> Option<Control> {
+        let mut columns = line.split('\t');
+        let (id, label) = (columns.next()?, tr(columns.next()?));
+        let keys = match columns.next().unwrap_or_default() {
+            // In the desktop app, Ctrl+K searches documents.
+            "Ctrl+K" => "Ctrl+Shift+K",
+            keys => keys,
+        };
+        Some(Control { id, label, keys, needs: columns.next().unwrap_or_default() })
+    }
+
+    /// The conditions under which the control is available.
+    pub(crate) fn needs(self) -> impl Iterator<Item = &'static str> {
+        self.needs.split_whitespace()
+    }
+
+    /// Creates a button of any kind, with an icon and a tooltip. Clicking it does not move keyboard focus.
+    pub(crate) fn button<T: IsA<gtk::Widget> + IsA<glib::Object> + Default>(self) -> T {
+        let button: T = named(self.label);
+        button.set_tooltip_text(Some(&match self.keys {
+            "" => self.label.to_owned(),
+            keys => format!("{} ({})", self.label, keys.replace("Shift", tr("Shift"))),
+        }));
+        button.set_focus_on_click(false);
+        button.add_css_class("flat");
+        button.set_property("child", icon(self.id));
+        button
+    }
+
+    /// Creates the button for a control that the window handles.
+    pub(crate) fn window_button(self) -> Option<gtk::Widget> {
+        let action = match self.id {
+            "undo" => "win.undo",
+            "redo" => "win.redo",
+            "search" => "win.find",
+            _ => return None,
+        };
+        let button: gtk::Button = self.button();
+        button.set_action_name(Some(action));
+        Some(button.upcast())
+    }
+
+    /// Creates a menu item that activates the action with the control's id in `group`.
+    fn menu_item(self, group: &str) -> gio::MenuItem {
+        let item = gio::MenuItem::new(Some(self.label), Some(&format!("{group}.{}", self.id)));
+        if let Some((modifiers, key)) = self.keys.rsplit_once('+') {
+            let accelerator = format!("<{}>{key}", modifiers.replace('+', "><"));
+            item.set_attribute_value("accel", Some(&accelerator.to_variant()));
+        }
+        item
+    }
+}
+
+/// Returns the groups of controls in a toolbar or menu.
+pub(crate) fn groups(name: &str) -> Vec<Vec<Control>> {
+    let rest = TABLE.split_once(&format!("\n[{name}]\n")).unwrap_or_default().1;
+    let section = rest.split("\n[").next().unwrap_or_default();
+    let groups =
+        section.split("\n\n").map(|group| group.lines().filter_map(Control::parse).collect::<Vec<_>>());
+    groups.filter(|group| !group.is_empty()).collect()
+}
+
+/// Builds a row of buttons. In a narrow window, it scrolls.
+pub(crate) fn toolbar(name: &str, create: impl Fn(Control) -> Option<gtk::Widget>) -> gtk::ScrolledWindow {
+    let row = gtk::Box::builder().css_classes(["tools"]).valign(gtk::Align::Center).build();
+    for group in groups(name) {
+        if let Some(previous) = row.last_child() {
+            let separator = gtk::Separator::new(gtk::Orientation::Vertical);
+            previous.bind_property("visible", &separator, "visible").build();
+            row.append(&separator);
+        }
+        for control in group {
+            let button = create(control);
+            debug_assert!(button.is_some(), "no handler for the control {:?}", control.id);
+            button.iter().for_each(|button| row.append(button));
+        }
+    }
+    gtk::ScrolledWindow::builder()
+        .child(&row)
+        .vscrollbar_policy(gtk::PolicyType::Never)
+        .hscrollbar_policy(gtk::PolicyType::External)
+        .css_classes(["tool-row"])
+        .build()
+}
+
+/// Builds a menu from the items whose conditions hold. Their actions are in the group `actions`.
+pub(crate) fn menu(name: &str, actions: &str, holds: &dyn Fn(&str) -> bool) -> gio::Menu {
+    let model = gio::Menu::new();
+    for group in groups(name) {
+        let section = gio::Menu::new();
+        for control in group.into_iter().filter(|control| control.needs().all(holds)) {
+            match menu(control.id, actions, holds) {
+                submenu if submenu.n_items() > 0 => section.append_submenu(Some(control.label), &submenu),
+                _ => section.append_item(&control.menu_item(actions)),
+            }
+        }
+        if section.n_items() > 0 {
+            model.append_section(None, &section);
+        }
+    }
+    model
+}
+
+/// Removes a closed popover from its parent, which gets the focus unless another widget has taken it.
+pub(crate) fn remove_popover(popover: &impl IsA<gtk::Widget>) {
+    let focus = popover.root().and_then(|root| root.focus());
+    if let Some(parent) = popover.parent().filter(|_| focus.is_none_or(|it| it.is_ancestor(popover))) {
+        parent.grab_focus();
+    }
+    // If a key closed it under the pointer, GTK 4.8 still treats it as hovered and crashes in the next
+    // layout. Disabling it makes GTK pick the hovered widget again.
+    popover.set_sensitive(false);
+    popover.unparent();
+}
