@@ -18,7 +18,7 @@ const OTHER_FILES: u64 = 512;
 
 /// The output of `--help`.
 const USAGE: &str = "\
-rustidocs-node: a node of the cache cluster, which speaks the Redis protocol
+rustidocs-node: a Redis-compatible cluster node
 
 usage: rustidocs-node [FILE.conf] [--NAME VALUE…]…     runs a node until SIGTERM
        rustidocs-node local [OPTIONS]                  runs several nodes that form a cluster
@@ -34,11 +34,11 @@ Options and configuration files are the same as for redis-server. Common options
   --dir .                    data directory
   --appendonly yes           persist writes to the data directory
   --cluster-enabled no       enable cluster mode; the bus uses the client port + 10,000
-  --join HOST:PORT           join the cluster of that node, and take an even share of the slots
+  --join HOST:PORT           join that node's cluster and take an even share of the slots
   --cluster-proxy no         forward requests to other nodes, for clients without cluster support
   --requirepass ''           the password that clients must send
   --http-port 0              keys, /healthz and /metrics over HTTP; 0 disables HTTP
-  --maxmemory 0              bytes of data at which maxmemory-policy applies; 0 means no limit
+  --maxmemory 0              memory limit for data, in bytes; 0 means no limit
 Run CONFIG GET '*' to list all settings.";
 
 /// Entry point. `rustidocs-node [FILE.conf] [--NAME VALUE]…` runs one node until SIGTERM or SIGINT.
@@ -207,7 +207,7 @@ fn restrict_permissions(nodes: &[RawSettings]) -> Result<(), String> {
         if store.join("format").exists()
             && let Err(error) = chmod(&store, Mode::RWXU)
         {
-            tracing::warn!(%error, folder = %store.display(), "other users may be able to read the data");
+            tracing::warn!(%error, folder = %store.display(), "the data may be readable by other users");
         }
     }
     Ok(())

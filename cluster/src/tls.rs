@@ -158,5 +158,5 @@ impl Tls {
 }
 
 fn no_certificate_error() -> io::Error {
-    io::Error::other("there is no certificate for encrypted connections")
+    io::Error::other("no TLS certificate is configured")
 }

@@ -36,7 +36,7 @@ pub enum PageInput {
     Arrived,
     /// The user is back from another document. The page reports its summary and undo state again.
     Returned,
-    /// Whether the following updates are live, rather than those that were missed while offline.
+    /// Whether subsequent updates are live or were missed while offline.
     Online(bool),
     /// Grabs keyboard focus. The page replies with [`PageOutput::TakesKeys`] as soon as it is ready.
     Focus,

@@ -55,7 +55,7 @@ groups:
           summary: "A node on {{ $labels.machine }} is not responding."
           action: Start it, or replace it (see docs/hosting/cluster.md). Keep all other machines running.
 
-      # A cluster of fewer than three machines is always at risk, as its owner knows.
+      # A cluster of fewer than three machines is always at risk, so its operator needs no alert.
       - alert: RustidocsClusterAtRisk
         expr: max(rustidocs_cluster_at_risk) == 1 and count(count by (machine) (rustidocs_machine_up)) >= 3
         for: 15m
@@ -132,7 +132,7 @@ groups:
           summary: "The replica {{ $labels.instance }} is disconnected from its primary."
           action: Check its log, masterauth, the certificates and the network.
 
-      # A cache that evicts is meant to be full.
+      # A cache with eviction enabled is expected to be full.
       - alert: RustidocsNodeMemoryHigh
         expr: >-
           rustidocs_node_memory_used_bytes / (rustidocs_node_memory_max_bytes > 0) > 0.9

@@ -239,7 +239,7 @@ async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> Infal
         );
         if has_failed {
             node.restart_if_writable().await;
-            // Results from during the restart refer to the old process.
+            // Results obtained during the restart refer to the old process.
             looks.mark_unchanged();
         }
     }
@@ -271,7 +271,7 @@ async fn connect(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<
     loop {
         match Client::connect(node.client()).await {
             Ok(client) => return Ok(client),
-            // Another node has taken the port, which ours will report.
+            // Another node has taken the port. Our node will report the conflict.
             Err(error @ ClientError::Auth { .. }) => {
                 node.check_start()?;
                 return Err(error.into());

@@ -9,7 +9,7 @@ import { SignJWT } from 'jose'
 
 const { SECRET_FILE, RUSTIDOCS = 'ws://127.0.0.1:8080', PORT = 3000 } = process.env
 const secret = new TextEncoder().encode(readFileSync(SECRET_FILE, 'utf8').trim())
-// Your own users go here, with hashes in place of these passwords.
+// Replace these with your own users, and store password hashes instead of plaintext.
 const users = new Map([
   ['ana', { name: 'Ana', password: 'tea', role: 'write' }],
   ['ben', { name: 'Ben', password: 'cake', role: 'read' }]

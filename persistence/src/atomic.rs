@@ -17,7 +17,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`]: nothing of it is written.
+    /// [`Error::Poisoned`]: nothing was written.
     pub fn append_atomic<'e>(
         &self,
         effects: impl IntoIterator<Item = (Slot, &'e [u8])>,
@@ -45,7 +45,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`]: nothing may be copied then.
+    /// [`Error::Io`]: the copy must not start.
     pub fn mark_incomplete(&self) -> Result<(), Error> {
         let core = self.core();
         if !self.is_incomplete() {

@@ -87,7 +87,7 @@ pub enum Error {
         what: &'static str,
     },
     /// No range has this number.
-    #[error("there is no range {range}")]
+    #[error("range {range} does not exist")]
     NoSuchRange {
         /// The requested number.
         range: usize,

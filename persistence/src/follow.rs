@@ -162,7 +162,7 @@ impl LogFollower {
     ///
     /// # Errors
     ///
-    /// [`Error::Behind`]: the follower was cut off. [`Error::Poisoned`].
+    /// [`Error::Behind`]: the follower fell too far behind. [`Error::Poisoned`].
     pub fn take(&mut self) -> Result<FollowerBatch, Error> {
         self.core.poison.check()?;
         // Read before the list, so that the list holds every run of this generation.

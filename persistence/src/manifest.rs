@@ -139,7 +139,7 @@ impl Manifest {
 
     /// Replaces the old manifest with this one, using a crash-safe `rename`.
     ///
-    /// [`InstallError::Before`]: the old manifest still counts. [`InstallError::Unknown`]: after a crash,
+    /// [`InstallError::Before`]: the old manifest is in effect. [`InstallError::Unknown`]: after a crash,
     /// either may be in effect.
     pub(crate) fn install(&self, folder: &RangeDir) -> Result<(), InstallError> {
         let (new, path) = (folder.manifest_new(), folder.manifest());

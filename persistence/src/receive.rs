@@ -49,7 +49,7 @@ impl RangeReceiver {
     ///
     /// # Errors
     ///
-    /// [`Error::SlotNotDumped`]: the slot was not begun. [`Error::Io`].
+    /// [`Error::SlotNotDumped`]: the slot was not started. [`Error::Io`].
     pub fn end_slot(&mut self, slot: Slot) -> Result<(), Error> {
         self.new.base.end_slot(slot)
     }

@@ -46,7 +46,7 @@ impl RecordHeader {
         } else if self.offset != offset {
             Some("record offset mismatch")
         } else if u64::from(self.length) > remaining {
-            Some("the record is longer than the rest of the file")
+            Some("the record extends past the end of the file")
         } else {
             None
         }
@@ -112,17 +112,17 @@ pub(crate) fn parse_effects(
         header.invalid_reason(offset, rest.len() as u64).map_or(Ok(()), Err)?;
         let (payload, next) = rest.split_at(header.length as usize);
         if crc_of(raw, payload) != header.crc {
-            return Err("the record's CRC is wrong");
+            return Err("record CRC mismatch");
         }
         let first = offset + RECORD_HEADER_BYTES as u64;
         for item in Items::new(payload) {
-            let item = item.map_err(|_| "the items do not fill the record")?;
+            let item = item.map_err(|_| "the item lengths do not match the record length")?;
             if item.slot == DEPENDENCY_SLOT {
                 Dependency::decode(item.bytes).ok_or("a dependency is malformed")?;
                 continue;
             }
             let slot = Slot::new(item.slot).filter(|slot| slot.range() == range);
-            let slot = slot.ok_or("the slot of an item does not belong to the range")?;
+            let slot = slot.ok_or("an item's slot is outside the range")?;
             items.push((slot, first + item.at as u64, item.bytes));
         }
         (records, offset) = (next, first + payload.len() as u64);
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn overrunning_item_ends_iteration_with_its_position() {
+    fn truncated_item_reports_its_position() {
         let mut payload = [item(7, b"one"), item(8, b"two")].concat();
         payload.pop();
         let read: Vec<_> = Items::new(&payload).map(|item| item.map(|item| item.slot)).collect();

@@ -79,7 +79,7 @@ impl RecordReader {
         let mut payload = (&mut self.input).take(u64::from(header.length));
         let read = payload.read_to_end(&mut self.payload).io_context("cannot read", &self.path)?;
         if read != header.length as usize || crc_of(&raw, &self.payload) != header.crc {
-            return Ok(NextRecord::Bad { at, what: "the record's CRC is wrong" });
+            return Ok(NextRecord::Bad { at, what: "record CRC mismatch" });
         }
         self.at += (RECORD_HEADER_BYTES + read) as u64;
         let offset = offset + RECORD_HEADER_BYTES as u64;

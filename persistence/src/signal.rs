@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sleeper_wakes_at_its_level_and_not_below() {
+    fn waiter_wakes_only_when_its_level_is_reached() {
         let signal = Signal::default();
         signal.raise(Urgency::Soon);
         signal.wait(Urgency::Soon, None);

@@ -75,7 +75,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::InUse`], [`Error::Damaged`], [`Error::Version`], [`Error::Replay`]: no file that counts was
+    /// [`Error::InUse`], [`Error::Damaged`], [`Error::Version`], [`Error::Replay`]: no live file was
     /// changed. [`Error::Io`].
     pub fn open(config: &Config, replay: &impl Replay) -> Result<(Store, RecoveryReport), Error> {
         let layout = StoreLayout::new(&config.dir).with_skipped(&config.skipped);
@@ -151,7 +151,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`]: nothing was taken.
+    /// [`Error::Poisoned`]: nothing was appended.
     #[inline]
     pub fn append(&self, slot: Slot, encode: impl FnOnce(&mut Vec<u8>)) -> Result<AppendOutcome, Error> {
         let core = &*self.owner.core;
@@ -167,7 +167,7 @@ impl Store {
     #[cold]
     pub(crate) fn poison_on_bad_item(&self, slot: Slot) -> Error {
         self.owner.core.poison_with_reason(&format!(
-            "an effect of slot {slot} is too long, or its encoder truncated the buffer"
+            "an effect for slot {slot} is too long, or its encoder truncated the buffer"
         ));
         self.owner.core.poison.error()
     }
@@ -425,7 +425,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`]: the old history still counts, or the store is poisoned.
+    /// [`Error::Io`]: the old history is still in effect, or the store is poisoned.
     pub fn set_history(&self, history: LogHistory) -> Result<(), Error> {
         let core = &*self.owner.core;
         let mut noted = core.history.lock();

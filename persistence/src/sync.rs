@@ -194,7 +194,7 @@ impl Syncer {
         let behind: Vec<_> = journal.unsynced_increments().into_iter().filter(others).collect();
         self.sync_logs(logs, tell)?;
         self.sync_all(&behind)?;
-        // Nothing depends on the journal now, whatever state it is in.
+        // Nothing depends on the journal now, regardless of its state.
         let begun = committed.and_then(|_| self.journal.as_mut().map_or(Ok(()), Journal::reset));
         if let Err(error) = begun {
             tracing::warn!(%error, "journal disabled; syncing logs directly");
@@ -270,7 +270,7 @@ mod tests {
         let hurries = || core.syncer_signal.wait(Urgency::Now, Some(Instant::now()));
         let append = || store.append(Slot::for_key(b"key"), |bytes| bytes.push(1)).unwrap().generation;
         store.request_sync(append());
-        assert!(hurries() && core.needs_write(), "no fsync runs");
+        assert!(hurries() && core.needs_write(), "no fsync should be in progress");
         writer.step().unwrap();
         core.syncer_signal.clear();
         core.begin_sync();
@@ -279,6 +279,6 @@ mod tests {
         assert!(core.needs_write());
         core.end_sync();
         writer.step().unwrap();
-        assert!(!core.needs_write(), "nobody waits for more");
+        assert!(!core.needs_write(), "no waiters should remain");
     }
 }

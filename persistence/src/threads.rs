@@ -32,10 +32,10 @@ impl Threads {
         let writer = Builder::new()
             .name("log-writer".into())
             .spawn(move || run_writer(&driven))
-            .io_context("cannot start the log's writer", dir)?;
+            .io_context("cannot start the log writer thread", dir)?;
         let driven = Arc::clone(&lent);
         let syncer = Builder::new().name("log-syncer".into()).spawn(move || run_syncer(&mut syncer, &driven));
-        match syncer.io_context("cannot start the log's syncer", dir) {
+        match syncer.io_context("cannot start the log sync thread", dir) {
             Ok(syncer) => Ok(Threads { core, lent, writer, syncer }),
             Err(error) => {
                 core.poison(&error);

@@ -63,7 +63,7 @@ impl Threads {
 /// Does the threads' work while the caller blocks.
 pub(crate) fn drive(core: &Core) -> Result<(), Error> {
     let Some(drivers) = core.drivers.lock().upgrade() else {
-        core.poison_with_reason("nobody drives the store");
+        core.poison_with_reason("the store has no active driver");
         return Err(core.poison.error());
     };
     let (writer, syncer) = &mut *drivers.lock();

@@ -29,7 +29,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Unfit`]: nothing was taken. [`Error::Poisoned`].
+    /// [`Error::Unfit`]: nothing was appended. [`Error::Poisoned`].
     pub fn append_records<'r>(&self, runs: &[(usize, &'r [u8])]) -> Result<UnappliedRecords<'r>, Error> {
         let core = self.core();
         let (mut ends, mut effects) = (self.ends(), Vec::new());
@@ -65,7 +65,7 @@ impl Store {
         for (slot, position, bytes) in unapplied.effects {
             if let Err(reason) = each(slot, position, bytes) {
                 let core = self.core();
-                core.poison_with_reason(&format!("an effect of slot {slot} cannot be applied: {reason}"));
+                core.poison_with_reason(&format!("cannot apply an effect to slot {slot}: {reason}"));
                 return Err(core.poison.error());
             }
         }

@@ -95,7 +95,7 @@ pub struct Bus {
     pubsub: Arc<PubSub>,
     /// The node, once it is attached.
     host: OnceLock<Weak<dyn BusHost>>,
-    /// The bus itself, for its tasks.
+    /// Self-reference for its tasks.
     me: Weak<Bus>,
     /// Held while the node runs. Two processes with the same node ID would keep displacing each other.
     _lock: File,
@@ -127,7 +127,7 @@ struct EngineState {
     next_checkpoint: Moment,
     /// Set while `nodes.conf` cannot be written. The node stops sending and serving.
     unsaved: Option<SaveFailure>,
-    /// When to next remove interests that have no subscribers.
+    /// When to next prune interests that have no subscribers.
     next_sweep: Moment,
     /// Deduplicated effects, queued until the node is attached. Peer messages can arrive while a long log is
     /// still being opened.
@@ -257,7 +257,7 @@ impl Bus {
                 self.unsynced.publish(&state.nodes_conf);
             }
             Err(error) => {
-                tracing::warn!(%error, "cannot sync the journal of nodes.conf");
+                tracing::warn!(%error, "cannot sync the nodes.conf journal");
                 self.try_save(state, NodesConf::checkpoint);
             }
         }
@@ -278,7 +278,7 @@ impl Bus {
             engine.configure(settings(config), advertised_address(config, self.ports, known), hostname);
         });
         if let Err(why) = ordered {
-            tracing::error!(why, "the cluster's settings are not in nodes.conf yet");
+            tracing::error!(why, "the cluster settings have not been saved to nodes.conf yet");
         }
     }
 

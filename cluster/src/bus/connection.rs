@@ -34,7 +34,7 @@ pub(super) enum LinkCloseReason {
     Silent,
     #[error("the peer is not reading")]
     Stuck,
-    #[error("{0} publishes to another node, or is not a member")]
+    #[error("{0} connected to the wrong node, or is not a cluster member")]
     Stranger(NodeId),
     #[error(transparent)]
     Io(#[from] std::io::Error),

@@ -82,7 +82,7 @@ impl Encryption {
     ) -> io::Result<TcpStream> {
         match time::timeout(silent_max, stream.begins_with_tls()).await?? {
             false if self.is_required => {
-                Err(io::Error::other("tls-cluster is on, and the link is not encrypted"))
+                Err(io::Error::other("unencrypted links are not allowed when tls-cluster is enabled"))
             }
             false => Ok(stream),
             true => {

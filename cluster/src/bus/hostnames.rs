@@ -29,7 +29,7 @@ pub(super) async fn run(bus: Arc<Bus>) {
             last_known.retain(|id, _| topology.member(*id).is_some());
             let named = || topology.peers().filter(|peer| peer.hostname.get().is_some());
             last_known.extend(named().filter_map(|peer| Some((peer.id, peer.address?))));
-            // Similar nodes often use the same ports.
+            // Nodes often share port numbers.
             let ports = |id| last_known.get(&id).copied().or(topology.me().address);
             let lost = named().filter(|peer| !peer.is_linked());
             lost.filter_map(|peer| Some((peer.id, peer.hostname.clone(), ports(peer.id)?))).collect()

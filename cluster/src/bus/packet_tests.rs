@@ -182,7 +182,7 @@ proptest! {
     }
 
     #[test]
-    fn waits_for_partial_packet_and_decodes_several_in_order(
+    fn decoder_waits_for_a_complete_packet(
         sender in node_ids(), sent in prop::collection::vec(messages(), 1..5), pieces in 1_usize..5_000,
     ) {
         let bytes: Vec<u8> = sent.iter().flat_map(|m| encode(sender, m)).collect();

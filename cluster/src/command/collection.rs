@@ -178,7 +178,7 @@ fn distinct_below(len: usize, count: usize) -> Vec<usize> {
 /// The entry count would overflow the collection's index.
 pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
     if len.saturating_add(more) > COLLECTION_ENTRIES_MAX {
-        return Err(CommandError::text("ERR the value would hold too many entries"));
+        return Err(CommandError::text("ERR the value would exceed the maximum number of entries"));
     }
     Ok(())
 }

@@ -533,7 +533,7 @@ impl<'c> KeyContext<'c> {
         self.locate_in(slot, key, used).map(|position| (slot, position))
     }
 
-    /// Same, for a key whose slot is known.
+    /// Locates a key whose slot is known.
     #[inline]
     fn locate_in(&mut self, slot: Slot, key: &[u8], used: bool) -> Option<EntryPosition> {
         let partition = self.partitions.partition(slot.partition());

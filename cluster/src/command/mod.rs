@@ -9,7 +9,7 @@
 //! - [`clock`]: a command's view of time; [`expiry_format`]: TTL arguments; [`float`]: float parsing.
 //!   [`long_double`]: sums of them.
 //! - `database`: requests in numbered databases.
-//! - [`expiry_options`]: expiry options for writes; `overdue_fields`: removal of expired hash fields.
+//! - [`expiry_options`]: expiry options for writes; `expired_fields`: removal of expired hash fields.
 //! - [`notify`]: keyspace notifications. `collection`: helpers for collection commands.
 //! - One module per command group, listing its commands in `COMMANDS`.
 

@@ -166,7 +166,7 @@ impl PendingEffects {
     pub(crate) fn record_append(&mut self, appended: Option<AppendOutcome>) {
         if let Some(new) = appended {
             let backpressure = new.backpressure || self.appended.is_some_and(|old| old.backpressure);
-            // A range appended to later may still be in an earlier generation than the other.
+            // The range written last may still be in an older generation than the other one.
             let generation = self.appended.map_or(new.generation, |old| old.generation.max(new.generation));
             self.appended = Some(AppendOutcome { generation, backpressure });
         }

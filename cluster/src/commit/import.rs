@@ -38,7 +38,7 @@ pub struct Import<'n> {
     node: &'n Node,
     effects: PendingEffects,
     database: Database,
-    /// Set between MULTI and EXEC: the database that was selected at MULTI.
+    /// Inside MULTI/EXEC, the database that was selected at MULTI.
     transaction: Option<Database>,
     queue: Vec<ImportCommand>,
     queued_bytes: usize,
@@ -115,7 +115,7 @@ impl<'n> Import<'n> {
         }
     }
 
-    /// Returns true between MULTI and EXEC, when none of the transaction has run yet.
+    /// Returns true between MULTI and EXEC, while the transaction is still queued.
     pub fn in_transaction(&self) -> bool {
         self.transaction.is_some()
     }

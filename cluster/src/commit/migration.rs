@@ -111,7 +111,9 @@ fn check_whole_slot(
 ) -> Result<(), CommandError> {
     if matches!(owner, Ownership::Migrating(_) | Ownership::Importing { .. }) && needs_whole_slot(spec, args)
     {
-        return Err(CommandError::owned(format!("TRYAGAIN The keys of slot {slot} are on two nodes")));
+        return Err(CommandError::owned(format!(
+            "TRYAGAIN The keys of slot {slot} are split across two nodes"
+        )));
     }
     Ok(())
 }
@@ -144,7 +146,7 @@ pub fn check_queued(
     }
 }
 
-/// Same, for all commands in a transaction.
+/// Checks all commands in a transaction.
 #[cold]
 pub(super) fn may_run_all<'q>(
     node: &Node,

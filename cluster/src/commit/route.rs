@@ -38,7 +38,8 @@ pub struct ClientFlags {
 ///
 /// # Errors
 ///
-/// [`CommandError::CrossSlot`] if the keys span multiple slots in a cluster, or any error from [`check_slot`].
+/// [`CommandError::CrossSlot`] if the keys span multiple slots in a cluster, or any error from
+/// [`check_slot`].
 #[inline]
 pub fn route(
     spec: &CommandSpec,
@@ -107,8 +108,8 @@ pub fn check_slot(
     check_slot_with_owner(config, view, (slot, view.owner(slot)), flags, client)
 }
 
-/// Same, for a slot whose owner is already known. The configuration may allow the command even when the
-/// cluster is down.
+/// Checks a slot whose owner is already known. The configuration may allow the command even when the cluster
+/// is down.
 ///
 /// # Errors
 ///
@@ -187,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn config_can_allow_reads_and_block_channels_when_down() {
+    fn config_controls_what_is_served_while_cluster_is_down() {
         let mut topology = three_nodes();
         topology.assign(Slot::new(1).unwrap(), id(1));
         topology.assign(Slot::new(2).unwrap(), id(2));

@@ -28,7 +28,7 @@ pub enum Mutability {
     Start,
 }
 
-/// How far this node supports a setting.
+/// This node's support for a setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SupportLevel {
     /// Fully supported.
@@ -195,7 +195,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("http-port", Int(0, 65_535), "0", Start, Works),
     SettingSpec("hz", Int(0, I32), "10", Live, Tuning(NO_HZ)),
     SettingSpec("ignore-warnings", Text, "", Start, Tuning("warnings cannot be disabled individually")),
-    SettingSpec("import-mode", Bool, "no", Live, Missing("a primary always expires and evicts keys; REPLICAOF copies another server")),
+    SettingSpec("import-mode", Bool, "no", Live, Missing("a primary always expires and evicts keys; REPLICAOF replicates from another server")),
     SettingSpec("io-threads", Int(0, 128), "0", Start, Works),
     SettingSpec("io-threads-do-reads", Bool, "yes", Start, Tuning(OWN_THREADS)),
     SettingSpec("jemalloc-bg-thread", Bool, "no", Live, Tuning("the allocator has no background thread")),

@@ -91,7 +91,7 @@ impl TlsConfig {
 
     fn check(&self) -> Result<(), (&'static str, String)> {
         if self.identity.is_none() {
-            let why = "TLS needs a certificate and its key: tls-cert-file and tls-key-file";
+            let why = "TLS requires both tls-cert-file and tls-key-file";
             return Err(("tls-cert-file", why.into()));
         }
         if self.authorities.is_none() && (self.cluster || self.replication) {

@@ -253,7 +253,7 @@ pub struct Config {
     pub repl_digest_period_s: u64,
     /// Replicas that must be connected for the node to accept writes; 0 means none.
     pub min_replicas_to_write: usize,
-    /// Maximum time since such a replica last responded, in seconds.
+    /// Maximum time since those replicas last responded, in seconds.
     pub min_replicas_max_lag_s: u64,
 }
 
@@ -496,7 +496,7 @@ mod tests {
             ("cluster-announce-ip", &["node.example"]),
             ("cluster-announce-hostname", &["a_b"]),
             ("supervised", &["upstart"]),
-            // A replica keeps a log, and there are no snapshots.
+            // Replicas need a log, and there are no snapshots.
             ("replicaof", &["127.0.0.1", "6379"]),
             ("save", &["3600 1"]),
         ] {

@@ -1,4 +1,4 @@
-//! Duplicate node IDs, caused by copying a node's directory. The already known process wins as long as it is
+//! Duplicate node IDs, caused by copying a node's directory. The existing process wins as long as it is
 //! alive.
 
 use std::net::SocketAddr;

@@ -64,20 +64,20 @@ pub struct Engine {
     next_link: u64,
     pub(super) next_random_ping: Moment,
     effects: Vec<Effect>,
-    /// A change must be saved to survive a restart.
+    /// True if a change must be persisted.
     unsaved: bool,
-    /// A change must be saved before anything depends on it.
+    /// True if a change must be saved before it is used.
     unsaved_move: bool,
-    /// A change must be saved, but nothing depends on it yet. It is saved with the next change, or by
+    /// True if nothing depends on an unsaved change yet. It is saved with the next change, or by
     /// [`Engine::save_delayed`].
     unsaved_delayed: bool,
-    /// A change must be sent to the shard's replicas. It is not visible to the request path.
+    /// True if the shard's replicas need a change that is not visible to the request path.
     untold: bool,
-    /// A change was learned from peers, which will repeat it if it is lost. It is saved in a batch at
+    /// True if a change was learned from peers, which resend it if lost. It is saved in a batch at
     /// `next_heard_save`.
     unsaved_heard: bool,
     next_heard_save: Moment,
-    /// A change must be published to the request path.
+    /// True if the request path's view is out of date.
     unshown: bool,
 }
 

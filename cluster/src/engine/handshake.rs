@@ -46,12 +46,15 @@ impl Engine {
         match member.stage {
             JoinStage::Joined if expected == packet.sender => true,
             JoinStage::Joined => {
-                tracing::warn!(id = %expected, found = %packet.sender, "another node answers at this address");
+                tracing::warn!(
+                    id = %expected, found = %packet.sender,
+                    "a different node responded at this address"
+                );
                 self.clear_address(expected, now);
                 false
             }
             JoinStage::Handshake { .. } if self.topology.member(packet.sender).is_some() => {
-                // The node is already known: it was met twice, or it is us. It may have a new address.
+                // Already known (a repeated MEET, or this node itself). It may have a new address.
                 if self.is_member(packet.sender) && !self.reject_if_duplicate(packet, heartbeat, now) {
                     self.update_address(packet.sender, packet.address(heartbeat.address), now);
                 }

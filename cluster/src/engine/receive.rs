@@ -124,7 +124,7 @@ impl Engine {
         }
         let Some(address) = &mut self.topology.me_mut().address else { return };
         if address.ip.is_none() || (counts && address.ip != Some(local)) {
-            tracing::info!(ip = %local, "learned my own IP");
+            tracing::info!(ip = %local, "discovered this node's IP address");
             address.ip = Some(local);
             self.mark_changed();
         }

@@ -11,7 +11,7 @@ pub struct Size {
     pub volatile: usize,
 }
 
-/// Sizes of all databases except the first. Its size is the remainder, so its keys cost only a comparison.
+/// Sizes of all databases but the first, which is derived from the total so its keys cost one comparison.
 #[derive(Default)]
 pub(super) struct DatabaseSizes {
     /// Sorted, omitting empty databases.

@@ -48,7 +48,7 @@ pub struct Object {
 
 const CLOCK_BITS: u32 = 24;
 const CLOCK_MASK: u64 = (1 << CLOCK_BITS) - 1;
-const _: () = assert!(size_of::<Object>() <= 80, "the next size class costs each key 16 bytes more");
+const _: () = assert!(size_of::<Object>() <= 80, "the next size class adds 16 bytes per key");
 
 impl KeyEntry {
     /// Creates a string key.
@@ -374,8 +374,8 @@ impl StrEntry {
         self.decompress();
         let end = self.key_at().1 + len;
         let mut bytes = std::mem::take(&mut self.0).into_vec();
-        // An exact size lets the allocator grow in place within a size class. Doubling would move the entry,
-        // and move it back.
+        // An exact size lets the allocator grow in place within a size class. Doubling would reallocate the
+        // entry twice.
         bytes.reserve_exact(end.saturating_sub(bytes.len()));
         bytes.resize(end, 0);
         self.0 = bytes.into_boxed_slice();

@@ -113,7 +113,7 @@ impl Globals {
         self.changing.lock()
     }
 
-    /// Same, if the globals are stored with this slot, to keep them consistent with a cut of its log.
+    /// Locks the globals if stored with this slot, to keep them consistent with a cut of its log.
     pub(crate) fn lock_for_slot(&self, slot: Slot) -> Option<MutexGuard<'_, ()>> {
         (slot == Global::slot()).then(|| self.lock())
     }

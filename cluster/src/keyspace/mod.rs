@@ -7,7 +7,7 @@
 //! - [`entry`]: a key and its value; [`dump`]: serialization; [`digest`]: entry digests; [`clock`]: access
 //!   clocks; `compression`: compression of long strings.
 //! - [`database`]: numbered databases as key prefixes; [`database_sizes`]: their key counts;
-//!   `whole_database`: database-wide operations.
+//!   `database_ops`: database-wide operations.
 //! - [`globals`]: values that belong to no slot.
 //! - [`prefetch`]: memory prefetching for lookups.
 //! - [`value`]: non-string value types.

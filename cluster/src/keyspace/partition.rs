@@ -137,7 +137,7 @@ impl Partition {
         self.notify_changed_by(slot, key, NO_CLIENT);
     }
 
-    /// Same, for a change made by the client with this ID.
+    /// Variant for a change made by the given client.
     #[inline]
     pub fn notify_changed_by(&mut self, slot: Slot, key: &[u8], writer: u64) {
         self.watched.mark_changed(key);

@@ -17,7 +17,7 @@ pub const UNVISITED: u32 = 0;
 /// Size of a queue item in bytes.
 pub const TICKET_BYTES: usize = size_of::<Ticket>();
 
-/// Number of stale tickets always tolerated without a sweep.
+/// Stale tickets allowed before any sweep.
 const SLACK: usize = 64;
 
 /// A key's item in the queue.
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn accessed_key_survives_one_pass_and_keeps_position() {
+    fn accessed_key_survives_one_eviction_pass() {
         let mut partition = Partition::new(KeyHasher::new(1), 0);
         set(&mut partition, b'a');
         assert!(partition.use_sieve(true));

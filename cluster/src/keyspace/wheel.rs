@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_fire_after_expiry_within_one_tick_of_polling() {
+    fn expired_keys_are_reported_within_one_tick() {
         let start = 1_700_000_000_123;
         // Each run covers more time than a level-4 bucket spans.
         for seed in 0..cases(2, 20) {

@@ -28,7 +28,7 @@ pub fn log_dir(config: &Config) -> PathBuf {
 ///
 /// # Errors
 ///
-/// The journal is damaged and there is no copy, or a file cannot be read or written.
+/// The journal is damaged and no copy exists, or file I/O fails.
 pub fn auto_repair(config: &Config, has_copy: bool) -> Result<Vec<usize>, persistence::Error> {
     let remedy = if has_copy { RepairMode::Receive } else { RepairMode::Lossless };
     let RepairReport { notes, left } = persistence::repair(&log_dir(config), remedy)?;

@@ -284,7 +284,7 @@ impl Log {
             }
             Err(error) => {
                 self.rewrite_failed.fetch_or(1 << range, Ordering::Relaxed);
-                tracing::warn!(range, %error, "rewriting a range of the log failed");
+                tracing::warn!(range, %error, "failed to rewrite a log range");
             }
         }
     }

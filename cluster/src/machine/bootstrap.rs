@@ -63,7 +63,7 @@ async fn join_or_bootstrap(own: &[LocalNode], arguments: &MachineArgs) -> Result
     if let Some(why) = silence {
         return Err(why);
     } else if arguments.seeds.first().is_some_and(|seed| seed.host() != arguments.name) {
-        return Err("no machine in the invitation has a cluster yet".into());
+        return Err("none of the machines in the invitation has created a cluster yet".into());
     }
     tracing::info!("creating the cluster on this machine");
     first.execute(&["CLUSTER", "ADDSLOTSRANGE", "0", &(SLOTS - 1).to_string()]).await.map(drop)

@@ -166,7 +166,7 @@ impl<'p> Layout<'p> {
         let spares = || self.remaining_peers().filter(|peer| self.is_spare(peer));
         let lacking = || self.primaries().filter(|keeper| self.copies(keeper) == 0);
         let direct = lacking().find_map(|keeper| {
-            // A primary would bring its replicas along.
+            // Moving a primary also moves its replicas.
             let spare =
                 spares().filter(|it| it.machine != keeper.machine).min_by_key(|it| it.primary.is_none());
             Some((spare?, keeper))

@@ -166,7 +166,7 @@ fn new_machine_takes_its_share_while_slots_stay_replicated() {
 }
 
 #[test]
-fn recovered_machine_regains_primary_without_moving_slots() {
+fn recovered_machine_becomes_primary_again_without_moving_slots() {
     for seed in 0..4 {
         let mut model = Model::with_machines(3 + seed as usize % 2, seed);
         model.fail().unwrap();
@@ -179,7 +179,7 @@ fn recovered_machine_regains_primary_without_moving_slots() {
 }
 
 #[test]
-fn only_departing_machine_slots_move() {
+fn removing_a_machine_moves_only_its_slots() {
     for seed in 0..4 {
         let machines = 4 + seed as usize % 2;
         let mut model = Model::with_machines(machines, seed);

@@ -41,7 +41,7 @@ pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
         if Instant::now() >= next_attempt {
             let state = match reconcile(&own, arguments, &seen, Instant::now() >= votes_from).await {
                 Ok(ReconcileState::Left) => {
-                    return tracing::info!("the cluster no longer needs this machine");
+                    return tracing::info!("this machine can now leave the cluster");
                 }
                 Ok(ReconcileState::Arranged) => "the cluster is balanced".to_owned(),
                 Ok(ReconcileState::Busy) => "rebalancing the cluster".to_owned(),
@@ -83,7 +83,7 @@ async fn reconcile(
         if leaving.is_empty() {
             return Ok(ReconcileState::Arranged);
         } else if leaving.iter().any(|peer| !peer.slots.is_empty()) {
-            return Err("no machine would remain".into());
+            return Err("cannot remove the last machine".into());
         }
         own.iter().try_for_each(|node| check_is_spare(node, peers))?;
         fs::create_private(&arguments.dir.join(LEFT_FILE), b"").map_err(|error| error.to_string())?;
@@ -118,7 +118,11 @@ fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
         let nodes: Vec<&Peer> = peers.iter().filter(|it| it.machine == peer.machine).collect();
         // The nodes of a single machine have not met yet.
         if nodes.len() != usize::from(MACHINE_NODES) && peers.len() > 1 {
-            return Err(format!("{} nodes have the name {}, not {MACHINE_NODES}", nodes.len(), peer.machine));
+            return Err(format!(
+                "found {} nodes named {}, expected {MACHINE_NODES}",
+                nodes.len(),
+                peer.machine
+            ));
         } else if nodes.iter().any(|it| it.is_leaving != peer.is_leaving) {
             return Err(format!("only one node of {} is leaving", peer.machine));
         }
@@ -136,7 +140,7 @@ async fn execute_step(node: &LocalNode, step: &LayoutStep, peers: &[Peer]) -> Re
         LayoutStep::Replicate { primary, .. } => {
             check_is_spare(node, peers)?;
             node.execute(&["CLUSTER", "REPLICATE", &primary.to_string()]).await?;
-            tracing::info!("replicating the primary on {}", machine(*primary));
+            tracing::info!("replicating from the primary on {}", machine(*primary));
         }
         LayoutStep::Release(_) => {
             check_is_spare(node, peers)?;
@@ -176,7 +180,7 @@ fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
         (is_empty && is_empty_shard(topology, primary))
             || (primary.is_linked() && primary.serving && (is_no_protection || staying().any(is_other_copy)))
     });
-    if is_spare { Ok(()) } else { Err("another copy is not in sync yet".into()) }
+    if is_spare { Ok(()) } else { Err("waiting for a replica to sync".into()) }
 }
 
 /// True if this node, or its primary, neither owns nor is importing slots.

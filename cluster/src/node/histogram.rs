@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn batches_use_mean_and_bucket_bounds_are_inclusive() {
+    fn batches_are_bucketed_by_their_mean() {
         let histogram = Histogram::default();
         histogram.observe(100, Duration::from_millis(1));
         histogram.observe(1, Duration::from_secs(6));

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_late_hot_key_in_bounded_memory() {
+    fn detects_new_hot_key_using_bounded_memory() {
         let hot_keys = HotKeys::default();
         for number in 0..100_000_u32 {
             let (is_hot, cold) = (number >= 50_000 && number % 50 == 0, number.to_be_bytes());

@@ -171,14 +171,14 @@ impl ClaimRequests {
 /// Maximum concurrent claims. Further requests wait.
 const CLAIMS_MAX: usize = TRANSFERS_MAX / 2;
 
-/// Claims this node has been instructed to make.
+/// Claims assigned to this node.
 pub struct SlotClaims {
     pub(crate) added: Mutex<Vec<PendingClaim>>,
     room: Arc<Semaphore>,
     pub(crate) wakes: Notify,
 }
 
-/// A claim that has not been made yet.
+/// A pending claim.
 pub(crate) struct PendingClaim {
     pub(crate) id: TransferId,
     pub(crate) slot: Slot,

@@ -2,7 +2,8 @@
 //!
 //! # Layout
 //!
-//! - [`role`]: primary or replica. [`replicas`]: replica links and acknowledgments. [`send_progress`]: send progress.
+//! - [`role`]: primary or replica. [`replicas`]: replica links and acknowledgments. [`send_progress`]: send
+//!   progress.
 //!   [`digests`]: results of comparisons with the primary.
 //! - [`migrations`]: slot migrations. [`migration_job`]: one migration, as reported by `CLUSTER
 //!   GETSLOTMIGRATIONS`.

@@ -91,9 +91,9 @@ pub struct Feeds {
     asks: AtomicU64,
     /// Counts shard slot changes that replicas must learn of, starting at 1.
     shard_changes: AtomicU64,
-    /// Counts those changes plus keys migrated to another node.
+    /// Count of shard slot changes plus keys migrated away.
     departures: AtomicU64,
-    /// How many of those all electable copies have persisted.
+    /// Departures persisted by all electable copies.
     departures_known: AtomicU64,
     /// Per-replica send progress.
     pub sent: SendProgress,
@@ -345,7 +345,7 @@ impl Feeds {
         self.count(|feed| feed.applied.load(Ordering::Relaxed) >= generation.number())
     }
 
-    /// Number of replicas that have persisted it.
+    /// Counts replicas with a generation on disk.
     pub fn count_durable(&self, generation: Generation) -> usize {
         self.count(|feed| feed.durable.load(Ordering::Relaxed) >= generation.number())
     }

@@ -108,7 +108,7 @@ pub struct Replication {
     changing: Mutex<()>,
     /// Number of times the node has been promoted to primary.
     promoted: watch::Sender<u64>,
-    /// The same count, cached for the command hot path.
+    /// Promotions, cached for the command hot path.
     promotions: AtomicU64,
 }
 
@@ -255,7 +255,7 @@ impl Replication {
         let LinkStatus { foreign: Some(link), trouble, .. } = &mut *self.link.lock() else { return Ok(()) };
         let why = match trouble {
             Some(why) if link.has_stopped => why.as_str(),
-            _ if link.id.is_empty() => "the primary's snapshot has not arrived",
+            _ if link.id.is_empty() => "the snapshot has not been received from the primary yet",
             _ => return Ok(()),
         };
         if std::mem::replace(&mut link.has_warned, true) {
@@ -333,7 +333,7 @@ impl Replication {
 /// Empties the ranges whose sync was interrupted.
 fn discard_partial_ranges(store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
     if store.is_incomplete() {
-        tracing::warn!("a full sync was interrupted: this primary has only part of the data");
+        tracing::warn!("a full sync was interrupted: this primary has incomplete data");
     }
     for range in (0..RANGES).filter(|range| store.is_receiving(*range)) {
         for slot in Slot::in_range(range) {

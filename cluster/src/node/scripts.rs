@@ -110,7 +110,8 @@ impl Scripts {
             let oldest = evictable.values().min_by_key(|it| it.used_ms.load(Ordering::Relaxed)).cloned();
             let oldest = oldest.ok_or_else(|| {
                 CommandError::owned(format!(
-                    "OOM loaded scripts are limited to {CACHE_BYTES_MAX} bytes. SCRIPT FLUSH removes them"
+                    "OOM loaded scripts are limited to {CACHE_BYTES_MAX} bytes. Run SCRIPT FLUSH \
+                     to free space"
                 ))
             })?;
             evictable.remove(oldest.sha.as_bytes());

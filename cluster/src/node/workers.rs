@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::busy_poll;
 
-/// Maximum number of workers. More never helped, and each needs its own buffers.
+/// Maximum number of workers. More gave no gain, and each needs its own buffers.
 const WORKERS_MAX: usize = 128;
 
 /// The node's worker threads.

@@ -51,7 +51,7 @@ pub(super) enum Hop {
     Moved(SocketAddr),
     /// The node this key was redirected to.
     Ask(SocketAddr),
-    /// The slot's owner, with no other request for the slot sent alongside.
+    /// The slot's owner, sent separately from other requests for the slot.
     Alone,
 }
 
@@ -121,8 +121,8 @@ impl ForwardBatch {
         self.answers.push(PendingReply { at, wanted, from: ReplySource::Part(part) });
     }
 
-    /// Like [`ForwardBatch::push`], for a key that is on another node even though this node owns its slot. Must be
-    /// the last request.
+    /// Like [`ForwardBatch::push`], for a key that is on another node even though this node owns its slot.
+    /// Must be the last request.
     pub fn push_asking(
         &mut self,
         (slot, to): (Slot, Option<SocketAddr>),

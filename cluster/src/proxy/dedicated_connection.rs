@@ -23,7 +23,7 @@ pub struct DedicatedConnection {
     mode: SessionMode,
     /// This connection's client ID on the owner.
     pub(super) id: i64,
-    /// An empty reply set to start each request from.
+    /// An empty reply set, used as a template.
     none: Replies,
     _permit: Permit,
 }

@@ -291,7 +291,7 @@ impl Execution<'_> {
         let timeout = request_timeout(&self.node.config());
         let request = LinkRequest { bytes: request.into(), replies: 1, timeout, only_on: None };
         let link = pool::link(self.node, owner, self.mode, self.origin);
-        // If this is lost, the client stays blocked. But then the owner is down, which this node will detect.
+        // If this is lost, the client stays blocked, but that means the owner is down, which we will detect.
         let _told = link.send(request, Instant::now() + timeout).await;
     }
 }

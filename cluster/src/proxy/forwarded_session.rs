@@ -13,7 +13,7 @@ use crate::node::Node;
 
 /// Returned when an earlier request for the same slot was rejected.
 pub const STUCK: CommandError =
-    CommandError::text("TRYAGAIN An earlier request on this slot was rejected, so this one was too");
+    CommandError::text("TRYAGAIN Rejected because an earlier request for this slot was rejected");
 
 /// Returned when a request would block a shared connection.
 pub const WOULD_WAIT: CommandError = CommandError::text("TRYAGAIN The request would block");
@@ -71,6 +71,6 @@ pub fn check(node: &Node, said: &[u8]) -> Result<u64, CommandError> {
         return Ok(promotions);
     }
     Err(CommandError::text(
-        "ERR this node lost the primary role in the meantime: the outcome of earlier writes is unknown",
+        "ERR this node is no longer the primary: the outcome of earlier writes is unknown",
     ))
 }

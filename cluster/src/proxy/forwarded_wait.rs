@@ -81,7 +81,7 @@ impl ForwardedWait {
         let asked = self.owners.iter().map(|(owner, token)| self.query_owner(node, mode, *owner, token));
         let answers = join_all(asked).await;
         let mut least = vec![i64::MAX; self.counts];
-        let mut error = self.lost.then(|| unknown_state_error("the connection that carried them was lost"));
+        let mut error = self.lost.then(|| unknown_state_error("the forwarding connection was lost"));
         let mut forget = self.lost;
         for answer in answers {
             match answer {

@@ -125,7 +125,7 @@ fn rejection(why: String) -> Failure {
     Failure::Refused(ServerError::new(why.as_bytes()))
 }
 
-/// Waits until shortly after a node loses its last slot, then returns a message saying so.
+/// Waits until shortly after a node loses its last slot, then returns an error message.
 pub(super) async fn wait_until_slotless(node: &Node, address: SocketAddr) -> String {
     let mut changes = node.view.changes();
     let owns = || node.view.owners().is_owner(address);

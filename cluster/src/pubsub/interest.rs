@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn slot_interest_starts_with_first_channel_and_outlasts_last() {
+    fn slot_interest_lingers_after_last_unsubscribe() {
         let interest = Interest::default();
         interest.add(slot(7));
         interest.add(slot(7));
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn quick_resubscribe_changes_nothing() {
+    fn quick_resubscribe_has_no_effect() {
         let interest = Interest::default();
         interest.add(InterestTopic::Patterns);
         interest.remove(InterestTopic::Patterns);
@@ -249,7 +249,7 @@ mod tests {
                 _ => interest.remove(topic),
             }
             sync_peer(&mut often, &interest);
-            // These updates are further apart than the retained history covers.
+            // The gap between these updates exceeds the retained history.
             if step % (5 * INTEREST_CHANGES_MAX) == 0 {
                 sync_peer(&mut seldom, &interest);
                 let mut new = (None, Topics::default());

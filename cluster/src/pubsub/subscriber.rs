@@ -19,7 +19,7 @@ use crate::config::validated::OutputLimit;
 pub enum SubscriptionKind {
     /// A cluster-wide channel.
     Channel,
-    /// A pattern matching such channels.
+    /// A cluster-wide channel pattern.
     Pattern,
     /// A sharded channel, tied to one slot.
     Shard,

@@ -77,7 +77,7 @@ fn sharded_channels_are_counted_separately() {
 }
 
 #[test]
-fn departing_subscriber_leaves_no_state() {
+fn removing_a_subscriber_clears_its_state() {
     let pubsub = registry(NO_LIMIT);
     let all = listeners(&pubsub, 2);
     for listener in &all {
@@ -107,7 +107,7 @@ fn active_channels_are_sorted_and_filtered_by_pattern() {
 }
 
 #[test]
-fn losing_slot_unsubscribes_and_notifies_only_its_subscribers() {
+fn losing_a_slot_unsubscribes_only_its_subscribers() {
     let pubsub = registry(NO_LIMIT);
     let listener = listeners(&pubsub, 1).remove(0);
     listener.subscription.subscribe(SubscriptionKind::Shard, b"{gone}.1");

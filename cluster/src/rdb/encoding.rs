@@ -35,7 +35,7 @@ pub(super) fn put_string(out: &mut Vec<u8>, string: &[u8]) {
 
 /// Returns the error for a value that exceeds the request size limit.
 pub(super) fn too_large() -> Error {
-    Error::Lacks(format!("an imported value of more than {BULK_BYTES_MAX} bytes"))
+    Error::Lacks(format!("imported values larger than {BULK_BYTES_MAX} bytes"))
 }
 
 /// A sequential byte reader. Never sizes an allocation from a number in the input.

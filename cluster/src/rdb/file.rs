@@ -75,7 +75,7 @@ impl<'a> SnapshotReader<'a> {
     pub fn open(bytes: &'a [u8], clock: u32) -> Result<SnapshotReader<'a>, Error> {
         let parts = bytes.split_at_checked(HEADER_BYTES).filter(|_| is_snapshot(bytes));
         let (header, rest) = parts.ok_or(Error::Damaged("missing RDB header"))?;
-        let newer = || Error::Lacks(format!("data in the unknown format {}", quoted(header)));
+        let newer = || Error::Lacks(format!("RDB format {}", quoted(header)));
         let version = Version::from_header(header).ok_or_else(newer)?;
         let snapshot = Snapshot::default();
         Ok(SnapshotReader {
@@ -129,10 +129,7 @@ impl<'a> SnapshotReader<'a> {
             }
             LIBRARY => self.snapshot.libraries.push(input.string()?.into_owned()),
             MODULE_DATA => {
-                return Err(Error::Lacks(format!(
-                    "data from the module {}",
-                    value::module_name(&mut input)?
-                )));
+                return Err(Error::Lacks(format!("data from module {}", value::module_name(&mut input)?)));
             }
             KEY_METADATA_OR_SLOT_IMPORT => {
                 let what = match self.version {

@@ -190,8 +190,8 @@ pub(super) fn is_portable(stream: &Stream) -> bool {
     fields.all(|(name, value)| Listpack::is_portable(name) && Listpack::is_portable(value))
 }
 
-/// Appends a stream using [`StreamLayout::WithCounters`], which cannot store a consumer's last active time. Readers
-/// fall back to its last seen time.
+/// Appends a stream using [`StreamLayout::WithCounters`], which cannot store a consumer's last active time.
+/// Readers fall back to its last seen time.
 pub(super) fn write(stream: &Stream, out: &mut Vec<u8>) {
     let mut entries = stream.range(StreamId::MIN, StreamId::MAX);
     let (mut count, mut listpacks) = (0, Vec::new());

@@ -140,9 +140,9 @@ fn read_collection(input: &mut RdbInput<'_>, kind: u8, version: Version) -> Resu
         STREAM_3 => stream::read(input, StreamLayout::WithActiveTimes)?.into(),
         REDIS_STREAM_4 if !is_valkey => stream::read(input, StreamLayout::WithProducers)?.into(),
         REDIS_STREAM_5 if !is_valkey => stream::read(input, StreamLayout::WithReleasedEntries)?.into(),
-        MODULE => return Err(Error::Lacks(format!("a value of the module type {}", module_name(input)?))),
+        MODULE => return Err(Error::Lacks(format!("values of module type {}", module_name(input)?))),
         REDIS_ARRAY if !is_valkey => return Err(Error::Lacks("an array".into())),
-        _ => return Err(Error::Lacks(format!("a value of the RDB type {kind}"))),
+        _ => return Err(Error::Lacks(format!("values of RDB type {kind}"))),
     })
 }
 
@@ -239,7 +239,7 @@ fn read_hash(input: &mut RdbInput<'_>, kind: u8) -> Result<Hash, Error> {
             return Err(TWICE);
         }
         if deadline != NEVER {
-            i64::try_from(deadline).map_err(|_| Error::Damaged("a field expires before 1970"))?;
+            i64::try_from(deadline).map_err(|_| Error::Damaged("a field has a negative expiration time"))?;
             hash.set_expiry(name, deadline);
         }
         Ok(())

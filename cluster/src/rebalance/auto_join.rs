@@ -24,7 +24,7 @@ pub async fn join(node: &Node, seed: (String, u16)) {
         tracing::warn!("cannot join the cluster, retrying: {why}");
         time::sleep(AGAIN_AFTER).await;
     }
-    tracing::info!("this node has joined the cluster, and has its share of the slots");
+    tracing::info!("joined the cluster and finished rebalancing slots");
 }
 
 async fn try_join(node: &Node, mut arguments: RebalanceArgs) -> Result<(), String> {

@@ -6,7 +6,7 @@ use shared::resp::Value;
 use super::RebalanceArgs;
 use super::overview::send_command;
 
-/// Copies each library and user whose name `new` lacks from the seed node.
+/// Copies the seed node's libraries and users whose names `new` lacks.
 ///
 /// # Errors
 /// A node rejects a command, or a library or user is not valid UTF-8.

@@ -31,12 +31,12 @@ pub fn plan(primaries: &[Primary], drained: &[NodeId]) -> Result<Vec<SlotMove>, 
     }
     let silent = |primary: &&Primary| !primary.reachable && !primary.slots.is_empty();
     if let Some(primary) = primaries.iter().find(silent) {
-        return Err(format!("the primary {} is not responding: its slots cannot move now", primary.id));
+        return Err(format!("primary {} is not responding, so its slots cannot be migrated", primary.id));
     }
     let mut kept: Vec<&Primary> =
         primaries.iter().filter(|p| p.reachable && !drained.contains(&p.id)).collect();
     if kept.is_empty() {
-        return Err("no primary is left to own the slots".into());
+        return Err("no primaries remain to take over the slots".into());
     }
     // Give any remainder to the primaries with the most slots, one each, to minimize moves.
     kept.sort_by_key(|primary| (Reverse(primary.slots.len()), primary.id));
@@ -122,7 +122,7 @@ mod tests {
         let steps = plan(&three_primaries(), &[id(2)]).unwrap();
         assert_eq!(apply_plan(&three_primaries(), &steps), (vec![8_192, 0, 8_192], 5_462));
         assert!(
-            plan(&three_primaries(), &[id(1), id(2), id(3)]).unwrap_err().starts_with("no primary is left")
+            plan(&three_primaries(), &[id(1), id(2), id(3)]).unwrap_err().starts_with("no primaries remain")
         );
     }
 

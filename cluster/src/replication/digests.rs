@@ -32,13 +32,13 @@ use crate::node::Node;
 /// Key count beyond which a slot is split into chunks and a step ends (about 0.2 ms).
 pub(super) const KEYS_MAX: usize = 1_024;
 
-/// The same limit in bytes. A larger value is hashed under a single lock, just as when it is dumped.
+/// The equivalent byte limit. A larger value is still hashed under a single lock, as in a dump.
 pub(super) const BYTES_MAX: usize = 1024 * 1024;
 
 /// Maximum digests per step. The next step waits until all records they cover have been sent to the replica.
 pub(super) const OPEN_MAX: usize = 64;
 
-/// Steps may use 1/N of the time.
+/// Caps steps at 1/N of the time.
 const SHARE: u32 = 100;
 
 /// Maximum time counted as a step's work, per [`BYTES_MAX`] (rounded up).
@@ -267,10 +267,16 @@ impl PendingDigests {
                 let theirs = format_args!("{} keys, {:016x}", expected.held, expected.digest);
                 let ours = format_args!("{} keys, {:016x}", here.held, here.digest);
                 if repairs {
-                    tracing::warn!(%slot, range, cut = expected.cut, %theirs, %ours, "a slot differs from the primary's: resyncing its range");
+                    tracing::warn!(
+                        %slot, range, cut = expected.cut, %theirs, %ours,
+                        "slot digest mismatch with the primary; resyncing the range"
+                    );
                     differs = Some(range);
                 } else {
-                    tracing::debug!(%slot, range, cut = expected.cut, %theirs, %ours, "a slot differs from the primary's");
+                    tracing::debug!(
+                        %slot, range, cut = expected.cut, %theirs, %ours,
+                        "slot digest mismatch with the primary"
+                    );
                 }
             }
             false
@@ -334,7 +340,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(30))]
 
         #[test]
-        fn equal_slots_match_and_single_key_difference_is_detected(seed: u64, count in 1_u64..5_000, long in 1_usize..400) {
+        fn digest_detects_a_single_differing_key(seed: u64, count in 1_u64..5_000, long in 1_usize..400) {
             let (here, there) = (Keyspace::new(seed, 0), Keyspace::new(seed ^ 1, 0));
             let mut rng = Rng::from_seed(seed);
             let mut value = |number: u64| vec![number as u8; rng.below(long as u64) as usize + 1];
@@ -381,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn throttle_delay_scales_with_work_not_stalls() {
+    fn throttle_delay_ignores_stalls() {
         let ms = Duration::from_millis;
         assert_eq!(throttle_delay(ms(1), 0), ms(100));
         assert_eq!(throttle_delay(ms(200), 100 * BYTES_MAX), ms(20_000));

@@ -42,10 +42,10 @@ pub enum IngestError {
     )]
     WouldLose,
     /// The replica has different data at the same offset.
-    #[error("range {0} differs from the primary's: resyncing it")]
+    #[error("range {0} is out of sync with the primary; resyncing")]
     Differs(usize),
     /// The remaining parts of a write never arrived.
-    #[error("a multi-slot write arrived incomplete: not serving reads until this replica has caught up")]
+    #[error("received an incomplete multi-slot write: not serving reads until this replica has caught up")]
     Torn,
 }
 
@@ -198,7 +198,11 @@ impl<'i> Ingester<'i> {
             PrimaryFrame::End { range } => {
                 match &mut self.ranges[*range] {
                     RangeState::Full(sync) => sync.ended = true,
-                    _ => return Err(IngestError::Protocol("the end of a range that it did not begin")),
+                    _ => {
+                        return Err(IngestError::Protocol(
+                            "an end marker for a range that was never started",
+                        ));
+                    }
                 }
                 self.finish(*range)
             }
@@ -206,7 +210,7 @@ impl<'i> Ingester<'i> {
                 let (slot, cut, held, digest) = (*slot, *cut, *held, *digest);
                 self.handle_digest(PrimaryDigest { slot, cut, held, digest, keys: keys.to_vec() })
             }
-            PrimaryFrame::Plan { .. } => Err(IngestError::Protocol("a second plan")),
+            PrimaryFrame::Plan { .. } => Err(IngestError::Protocol("a duplicate sync plan")),
             PrimaryFrame::Generation { .. } | PrimaryFrame::Shard { .. } => Ok(()),
         }
     }
@@ -328,7 +332,7 @@ impl<'i> Ingester<'i> {
 
     fn open(&mut self, range: usize, start: u64) -> Result<(), IngestError> {
         if !matches!(self.ranges[range], RangeState::Closed) {
-            return Err(IngestError::Protocol("a range twice"));
+            return Err(IngestError::Protocol("a duplicate range"));
         }
         let _intake = self.node.log.lock_intake(range);
         begin_replacing(self.node, self.store)?;
@@ -342,12 +346,12 @@ impl<'i> Ingester<'i> {
     fn handle_slot(&mut self, slot: Slot, cut: u64, entries: &[u8]) -> Result<(), IngestError> {
         let replay = self.replay();
         let RangeState::Full(sync) = &mut self.ranges[slot.range()] else {
-            return Err(IngestError::Protocol("a slot of a range that it did not begin"));
+            return Err(IngestError::Protocol("a slot for a range that was never started"));
         };
         let known = &mut sync.cuts[slot.index() % SLOTS_PER_RANGE];
         let mut taker = match known {
             Some(known) if *known == cut => sync.receive.continue_slot(slot),
-            Some(_) => return Err(IngestError::Protocol("a slot twice")),
+            Some(_) => return Err(IngestError::Protocol("a duplicate slot")),
             None => {
                 *known = Some(cut);
                 sync.came += 1;
@@ -373,10 +377,10 @@ impl<'i> Ingester<'i> {
     /// Handles a slot that matches the primary's by copying local data into the new base file.
     fn handle_matching_slot(&mut self, slot: Slot, cut: u64) -> Result<(), IngestError> {
         let RangeState::Full(sync) = &mut self.ranges[slot.range()] else {
-            return Err(IngestError::Protocol("a slot of a range that it did not begin"));
+            return Err(IngestError::Protocol("a slot for a range that was never started"));
         };
         if sync.cuts[slot.index() % SLOTS_PER_RANGE].replace(cut).is_some() {
-            return Err(IngestError::Protocol("a slot twice"));
+            return Err(IngestError::Protocol("a duplicate slot"));
         }
         let partition = self.node.keyspace.lock(slot.partition());
         let mut taker = sync.receive.begin_slot(slot, cut);

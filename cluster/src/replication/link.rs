@@ -74,7 +74,7 @@ enum ConnectionError {
     Protocol,
     #[error("no response within repl-timeout")]
     Silent,
-    #[error("it is not the primary that this node follows")]
+    #[error("the peer is not this node's primary")]
     Stranger,
     #[error("cannot write nodes.conf: {0}")]
     Unsaved(String),

@@ -51,7 +51,7 @@ impl ReplyDependencies {
         }
     }
 
-    /// The generation that must be sent to replicas before replying. Other consistency levels wait for more.
+    /// The generation that must be sent to replicas before replying. Other consistency levels are stricter.
     pub(super) fn generation_to_send(&self, consistency: Consistency) -> Option<Generation> {
         self.wrote.filter(|_| consistency == Consistency::One)
     }
@@ -188,8 +188,8 @@ async fn wait_logged(node: &Node, generation: Generation, durable: bool) -> Resu
     logged.map_err(|error| error.to_string())
 }
 
-/// Waits for a majority to promise not to elect another node. If one was already elected, they will not, and
-/// the writes may be lost.
+/// Waits for a majority to promise not to elect another node. Fails if one was already elected, in which case
+/// writes may be lost.
 async fn wait_for_lease(node: &Node, promotions: u64) -> Result<(), String> {
     let mut changes = node.view.changes();
     let leased = async {
@@ -235,7 +235,9 @@ async fn wait_for_copies(node: &Node, all: bool, promotions: u64) -> Result<(), 
         if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_LONGER_PRIMARY.to_owned()) }
     };
     let timeout = node.config().peer_timeout().max(Duration::from_millis(COPIES_MS));
-    time::timeout(timeout, copied).await.unwrap_or_else(|_| Err("too few copies have confirmed".to_owned()))
+    time::timeout(timeout, copied)
+        .await
+        .unwrap_or_else(|_| Err("not enough replicas acknowledged the write".to_owned()))
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ pub enum BlockedOn {
     ClientPause(Instant),
     /// The end of another client's slow script, or this deadline, after which the request runs.
     SlowScript(Instant),
-    /// A dedicated thread on which to rerun the request, a slow script.
+    /// A dedicated thread for rerunning a slow script.
     OwnThread(SlowScriptGuard),
     /// The end of a slot transfer, or this deadline, after which the request runs.
     SlotTransfer(Slot, Instant),

@@ -1,6 +1,6 @@
 //! A client connection: reads from the socket, runs every complete request, and replies with a single write.
-//! [`blocking`]: waits between requests. [`held_replies`]: holds back replies until their writes were sent to the
-//! replicas. [`socket`]: the node's end of the connection. [`unix`]: clients on the Unix socket.
+//! [`blocking`]: waits between requests. [`held_replies`]: holds back replies until their writes were sent to
+//! the replicas. [`socket`]: the node's end of the connection. [`unix`]: clients on the Unix socket.
 //! [`script_thread`]: slow scripts.
 
 mod blocking;
@@ -330,7 +330,7 @@ impl Connection {
         access::refresh(&self.node, &mut self.session);
         let mut batch = RequestBatch::new(&self.node, time::now_ms());
         self.session.client.input_bytes.store(input.len(), Ordering::Relaxed);
-        // This way CONFIG SET also protects clients that stay connected for months.
+        // This lets CONFIG SET apply to clients that stay connected for months.
         self.session.consistency = self.session.asked_consistency.unwrap_or(batch.config.consistency);
         if self.session.tracking.is_some() {
             // A reply then guarantees the client has every push that preceded its request.

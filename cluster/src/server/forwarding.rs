@@ -245,7 +245,8 @@ impl RequestBatch<'_> {
             return Ok(());
         }
         Err(CommandError::owned(format!(
-            "ERR cluster-proxy: '{}' would cover only this node, not the cluster. Send it to each primary, after CLIENT PROXY ON",
+            "ERR cluster-proxy: '{}' would apply only to this node, not the cluster. Send it to \
+             each primary, after CLIENT PROXY ON",
             spec.name
         )))
     }

@@ -53,7 +53,11 @@ async fn walk(node: &Arc<Node>, invalidation: &Invalidation) -> InvalidationStat
         }
         let mut round = Round { invalidation, open: &mut open, has_advanced: false, error: None };
         let Ok(ended) = time::timeout_at(deadline, round.run(node)).await else {
-            invalidation.progress.lock().error.get_or_insert_with(|| "A step took too long.".to_owned());
+            invalidation
+                .progress
+                .lock()
+                .error
+                .get_or_insert_with(|| "An invalidation step timed out.".to_owned());
             return InvalidationState::Failed;
         };
         let error = ended.err().or(round.error);

@@ -49,7 +49,9 @@ pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), Liste
         });
         match bound {
             Ok(listener) => listeners.push(listener),
-            Err(error) if optional => tracing::debug!(host, %error, "not listening on an optional address"),
+            Err(error) if optional => {
+                tracing::debug!(host, %error, "skipping an unavailable optional bind address")
+            }
             Err(source) => {
                 return Err(ListenError { kind: "TCP", address: format!("{host}:{port}"), source });
             }
@@ -125,7 +127,7 @@ async fn accept_unix(node: Arc<Node>, listener: UnixListener, local: SocketAddr)
                 node.workers.spawn(connection::unix::serve(Arc::clone(&node), stream, path.clone(), local));
             }
             Err(error) => {
-                tracing::warn!(%error, "accepting a connection failed");
+                tracing::warn!(%error, "failed to accept a connection");
                 time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
             }
         }
@@ -143,7 +145,7 @@ async fn accept(node: Arc<Node>, listener: TcpListener, transport: Transport) {
         match accepted {
             Ok((stream, peer)) => assign_to_worker(&node, stream, peer, transport),
             Err(error) => {
-                tracing::warn!(%error, "accepting a connection failed");
+                tracing::warn!(%error, "failed to accept a connection");
                 time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
             }
         }

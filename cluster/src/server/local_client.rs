@@ -23,8 +23,10 @@ pub(super) enum CallError {
     /// The node replied with an error.
     #[error(transparent)]
     Refused(ServerError),
-    /// The node closed the connection because it could not guarantee its reply would hold.
-    #[error("The outcome is unknown: the other copies did not confirm it, or the primary has changed.")]
+    /// The node closed the connection because it could not guarantee the result.
+    #[error(
+        "The outcome is unknown: the replicas did not acknowledge the request, or the primary has changed."
+    )]
     NoReply,
 }
 

@@ -170,7 +170,7 @@ impl Tracking {
         });
     }
 
-    /// Does the same after a command runs in a transaction, which still holds its key locks.
+    /// Tracks keys after a command runs in a transaction, which still holds its key locks.
     #[cold]
     pub(super) fn track_in_transaction(
         &self,

@@ -11,7 +11,7 @@ use crate::node::Node;
 use crate::node::migrations::{ASK_EVERY, PendingClaim};
 
 fn report_failure(claim: &PendingClaim, why: &str) {
-    tracing::warn!(slot = %claim.slot, why, "the slot is not claimed yet");
+    tracing::warn!(slot = %claim.slot, why, "the slot has not been claimed yet");
 }
 
 /// Processes this node's pending claims until shutdown.

@@ -50,9 +50,9 @@ enum ExportError {
     Greeting(#[from] HandshakeError),
     #[error("the target replied: {0}")]
     Refused(String),
-    #[error("the target sent an invalid answer")]
+    #[error("the target sent an invalid reply")]
     Protocol,
-    #[error("the target did not answer in time")]
+    #[error("timed out waiting for the target")]
     Silent,
     #[error("{0}")]
     NotNow(String),
@@ -100,7 +100,7 @@ pub(super) async fn run(node: &Arc<Node>, bus: &Arc<Bus>, job: &Arc<MigrationJob
         );
     }
     let (took_ms, paused_ms) = (began.elapsed().as_millis(), paused.elapsed().as_millis());
-    tracing::info!(transfer = %job.id, %target, took_ms, paused_ms, "the slots have moved");
+    tracing::info!(transfer = %job.id, %target, took_ms, paused_ms, "slot migration completed");
     job.set_state(MigrationState::Success);
 }
 

@@ -54,7 +54,7 @@ pub async fn migrate(node: &Node, migration: Migration, answer: MigrateResultSen
     match (answer, moved) {
         // The client may have closed its connection.
         (Some(answer), moved) => drop(answer.send(moved)),
-        (None, Err(error)) => tracing::warn!(%error, "keys that were sent to another node are still here"),
+        (None, Err(error)) => tracing::warn!(%error, "migrated keys have not been removed from this node"),
         (None, Ok(_)) => {}
     }
 }
@@ -176,8 +176,8 @@ async fn send(
         }
     }
     if !migration.copy {
-        // If this were lost, this node or its successor would consider the slot complete and report that the
-        // keys never existed.
+        // If this state were lost, this node or its successor would treat the slot as complete and the keys
+        // as nonexistent.
         let known = wait_moves_persisted(node, migration.timeout).await;
         known.map_err(|why| CommandError::owned(format!("IOERR {why}")))?;
     }

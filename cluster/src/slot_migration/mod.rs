@@ -126,9 +126,7 @@ async fn wait_saved(node: &Node, timeout: Duration) -> Result<(), String> {
     store.request_sync(generation);
     let durable = async {
         let durable = time::timeout(timeout, store.wait_durable(generation)).await;
-        durable
-            .map_err(|_| "the disk of this node is too slow".to_owned())?
-            .map_err(|error| error.to_string())
+        durable.map_err(|_| "this node's disk is too slow".to_owned())?.map_err(|error| error.to_string())
     };
     let promotions = node.replication.promotions();
     let (durable, saved) = tokio::join!(durable, wait_saved_by_replicas(node, timeout));
@@ -136,7 +134,7 @@ async fn wait_saved(node: &Node, timeout: Duration) -> Result<(), String> {
     if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_PRIMARY.to_owned()) }
 }
 
-/// Does the same for the other copies only.
+/// Waits for the other copies only.
 async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
     let (feeds, promotions) = (&node.replication.feeds, node.replication.promotions());
@@ -150,7 +148,9 @@ async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), St
         feeds.wait_until(|feeds| feeds.is_saved(generation)).await;
         Ok::<(), String>(())
     };
-    time::timeout(timeout, saved).await.map_err(|_| "too few copies have confirmed".to_owned())??;
+    time::timeout(timeout, saved)
+        .await
+        .map_err(|_| "not enough replicas acknowledged the write".to_owned())??;
     if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_PRIMARY.to_owned()) }
 }
 

@@ -11,7 +11,7 @@ use std::process::{Command, Stdio};
 pub const MARK: &str = "RUSTIDOCS_NODE_IN_BACKGROUND";
 
 /// The line the daemon prints to stdout once its node accepts clients.
-const READY: &str = "rustidocs-node takes clients";
+const READY: &str = "rustidocs-node is ready to accept connections";
 
 /// Relaunches this binary in the background with the same arguments and waits until it accepts clients.
 ///

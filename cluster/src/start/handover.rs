@@ -24,7 +24,7 @@ pub async fn hand_over(nodes: &[RunningNode]) {
         let deadline = Instant::now() + Duration::from_millis(HANDOVER_MS);
         while bus.execute(|engine, _, _| Engine::announce_stop(engine)) == Ok(true) {
             if Instant::now() >= deadline {
-                tracing::warn!("no replica took over in time");
+                tracing::warn!("timed out waiting for a replica to take over");
                 break;
             }
             time::sleep(OFFER_EVERY).await;

@@ -32,7 +32,7 @@ const TAIL_BYTES: u64 = 4_096;
 /// Leading bytes of a snapshot that contain its creation time.
 const HEAD_BYTES: u64 = 256;
 
-/// Time that writing even a small snapshot may take, in seconds.
+/// Minimum time allowed for writing a snapshot, in seconds.
 const SAVE_S_MIN: u64 = 10;
 
 /// Slowest plausible snapshot write rate, in bytes per second.
@@ -65,7 +65,7 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let was_interrupted = store.is_some() && fs::metadata(&importing).is_ok();
     let Some(first) = files.first() else {
         let why =
-            "an import was interrupted, and its files are gone. Put them back, or remove this directory";
+            "an import was interrupted, and its files are missing. Restore them, or remove this directory";
         return if was_interrupted { Err(error_for(&folder)(why)) } else { Ok(()) };
     };
     let lines =
@@ -164,7 +164,7 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
         if !run_commands(&mut import, commands).map_err(error_for(path))? {
             if !config.load_truncated || index + 1 < files.len() {
                 return Err(error_for(path)(
-                    "it ends inside a command or a transaction: see aof-load-truncated",
+                    "the last command or transaction is truncated: see aof-load-truncated",
                 ));
             }
             tracing::warn!(file = %path.display(), "skipping the last command or transaction because it is incomplete");
@@ -188,8 +188,9 @@ fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
     // commands appended after its snapshot, so its timestamp is inconclusive.
     if is_copy(snapshot) || matches!(files, [base, _, ..] if is_copy(base)) {
         return Err(error_for(snapshot)(
-            "there are append-only files too, and copying has changed their timestamps. If the old server \
-             had `appendonly yes`, move this file away. If not, move the append-only files away",
+            "append-only files also exist, and the timestamps do not show which is newer. If the \
+             old server had `appendonly yes`, move this file elsewhere. Otherwise, move the \
+             append-only files",
         ));
     }
     tracing::warn!(file = %snapshot.display(), "skipping import: the append-only files are newer");
@@ -244,7 +245,7 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
             (Some(_), Some("h")) => {}
             _ => {
                 return Err(error_for(&manifest)(format!(
-                    "the line '{}' does not name a file",
+                    "no file name in line '{}'",
                     quoted(line.as_bytes())
                 )));
             }
@@ -271,7 +272,7 @@ fn run_commands(import: &mut Import<'_>, mut bytes: &[u8]) -> Result<bool, Strin
     while !bytes.is_empty() {
         let consumed = match decode(bytes, &mut words).map_err(|error| error.to_string())? {
             DecodedRequest::Incomplete { .. } => return Ok(false),
-            // `aof-timestamp-enabled` writes such lines.
+            // Annotation from `aof-timestamp-enabled`.
             DecodedRequest::Inline { consumed, .. } if bytes.starts_with(b"#") => consumed,
             DecodedRequest::Request { consumed } if !words.is_empty() => {
                 import.apply_command(Args::new(bytes, &words, &bytes[..consumed]))?;
@@ -296,7 +297,7 @@ fn claim_slots(node: &Node) -> Result<(), String> {
         match bus.read(|engine| engine.topology().owner(slot).map(|owner| owner.id)) {
             None => drop(free.insert(slot)),
             Some(owner) if owner == bus.my_id() => {}
-            Some(owner) => return Err(format!("key '{key}': its slot {slot} belongs to the node {owner}")),
+            Some(owner) => return Err(format!("key '{key}': slot {slot} belongs to node {owner}")),
         }
     }
     bus.execute(|engine, _, _| engine.add_slots(&free))?.map_err(|refused| refused.to_string())

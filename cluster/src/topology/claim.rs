@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn only_recipient_can_claim_given_slot_without_higher_epoch() {
+    fn only_recipient_can_claim_a_slot_without_a_higher_epoch() {
         let mut topology = three_nodes();
         let slot = Slot::new(9).unwrap();
         topology.assign(slot, id(1));

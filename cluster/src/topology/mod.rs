@@ -215,7 +215,7 @@ impl Topology {
 
     /// Adds a node. Does nothing if the id is already known.
     pub fn insert(&mut self, member: Member) {
-        debug_assert!(member.slots.is_empty(), "slots are assigned, not brought along");
+        debug_assert!(member.slots.is_empty(), "a new node must not have slots yet");
         self.members.entry(member.id).or_insert(member);
     }
 
@@ -402,7 +402,7 @@ pub(crate) mod tests {
         topology.member_mut(id(2)).unwrap().primary = Some(id(1));
         topology.assign(slot, id(2));
         assert_consistent(&topology);
-        assert!(topology.owner(slot).is_none(), "a replica owns nothing");
+        assert!(topology.owner(slot).is_none(), "a replica must not own slots");
     }
 
     #[test]

@@ -9,7 +9,7 @@ use shared::slot::Slot;
 /// This node's slot migrations. A slot is migrating if the node owns it, and importing otherwise.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SlotMoves {
-    /// Slots whose keys are moving to another node. Any key that is no longer here is there.
+    /// Slots whose keys are moving to another node. Keys missing here are on that node.
     pub migrating: BTreeMap<Slot, NodeId>,
     /// Slots whose keys are arriving from another node. Clients must send ASKING before accessing them here.
     pub importing: BTreeMap<Slot, NodeId>,

@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn slot_migrating_to_unknown_address_is_not_served_as_complete() {
+    fn slot_migrating_to_unknown_address_is_not_fully_served() {
         let mut topology = three_nodes();
         topology.assign(slot(1), id(1));
         topology.moves.migrating.insert(slot(1), id(2));
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn down_cluster_serves_nothing_but_reports_owners() {
+    fn slot_owners_are_still_reported_while_cluster_is_down() {
         let mut topology = three_nodes();
         topology.assign(slot(1), id(1));
         topology.assign(slot(2), id(2));

@@ -158,7 +158,7 @@ pub(super) fn open(
         "",
         [sign_out.upcast()],
     )]);
-    // There is nothing more to show to non-members.
+    // The rest is only shown to members.
     panel.run(async |panel| {
         if let Ok(Access { member: Some(id), name, .. }) = panel.api.get("/access").await {
             panel.show_member(&id, name.unwrap_or_default());

@@ -325,7 +325,7 @@ impl App {
         GtkWindowExt::set_focus(root, gtk::Widget::NONE);
     }
 
-    /// Stays on the open document because the new one will not arrive.
+    /// Keeps the current document open when the new one fails.
     fn keep_page(&mut self) {
         self.is_creating = false;
         self.window.discard_type_ahead();

@@ -202,7 +202,7 @@ async fn fetch_embeds(
         };
         match content {
             Ok(content) => text.add(&embed, content).map_err(error_message)?,
-            // Each remaining request would wait just as long.
+            // The remaining requests would time out too.
             Err(DirectoryError::Unreachable) => break,
             Err(_) => {}
         }

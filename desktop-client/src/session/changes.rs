@@ -12,7 +12,7 @@ use super::limits::{CONNECT_DEADLINE, DIRECTORY_WAIT};
 use super::server::ServerAddress;
 use super::url::path_segment;
 
-/// Something that other users can change.
+/// A resource other users can change.
 #[derive(Debug, Clone)]
 pub enum ChangeTopic {
     /// The document list.

@@ -28,7 +28,7 @@ mod tests {
     }
 
     #[test]
-    fn avatars_match_the_shared_cases() {
+    fn avatars_match_shared_fixtures() {
         let cases = include_str!("../../../shared/document/src/users/avatars.tsv");
         for line in cases.lines().filter(|line| !line.starts_with('#')) {
             let (users, expected) = line.split_once('\t').unwrap();

@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn document_link_keeps_session_and_sign_out_removes_both() {
+    fn opening_a_document_link_preserves_the_session() {
         let folder = TestDir::new("logins");
         let (logins, page) = (Logins::new(folder.path()), |link| PageAddress::read(link).unwrap());
         let links =

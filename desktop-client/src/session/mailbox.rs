@@ -22,7 +22,7 @@ use super::limits::{BATCH_UPDATES_MAX, BATCH_WAIT};
 use super::notice::UserNotice;
 use super::status::DocumentStatus;
 
-/// Maximum number of queued notices. More would tell the user nothing new.
+/// Maximum number of queued notices. More would just be noise.
 const NOTICES_MAX: usize = 8;
 
 /// Identifies one opening of a document in a window, so that late events from an earlier opening can be
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn wakes_ui_once_per_frame_and_only_after_batch_is_taken() {
+    fn wakes_ui_at_most_once_per_frame() {
         runtime().block_on(async {
             let (mailbox, woken) = (Mailbox::new(), Arc::new(AtomicUsize::new(0)));
             let count = Arc::clone(&woken);

@@ -12,8 +12,8 @@
 //!   shareable links. [`connect`]: the socket.
 //! - [`directory`]: the document list. [`api`]: other requests. `worker`: the session thread.
 //! - [`changes`]: notifications that the list, comments or live ranges have changed.
-//! - [`logins`]: saved sign-in links. [`startup_cache`]: the list and last document, cached for the next launch.
-//!   `prefetch`: downloads documents for offline use.
+//! - [`logins`]: saved sign-in links. [`startup_cache`]: the list and last document, cached for the next
+//!   launch. `prefetch`: downloads documents for offline use.
 //! - [`comments`]: threads, and their pending commands on disk.
 //! - [`mailbox`]: batched events for the UI. [`notice`]: messages for the user.
 //! - [`collaborator`]: a user's name, color and caret. [`colors`]: a distinct color for each user.

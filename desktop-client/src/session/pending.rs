@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn merging_keeps_every_edit_and_its_numbers() {
+    fn merging_preserves_edits_and_sequence_numbers() {
         let updates = typing_updates(500);
         let mut pending = PendingEdits::default();
         updates.iter().for_each(|update| {
@@ -178,7 +178,7 @@ mod tests {
         /// Compares the queue with a list of numbers: exactly the edits after the last *saved* one remain, in
         /// order.
         #[test]
-        fn pending_is_trimmed_exactly(steps in prop::collection::vec(prop_oneof![Just(None), (0u64..60).prop_map(Some)], 0..80)) {
+        fn only_saved_edits_are_trimmed(steps in prop::collection::vec(prop_oneof![Just(None), (0u64..60).prop_map(Some)], 0..80)) {
             let update = typing_updates(1).remove(0);
             let mut pending = PendingEdits::default();
             let mut model: Vec<u64> = Vec::new();

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn silent_or_disconnected_peer_is_hidden_and_can_return() {
+    fn inactive_peer_is_hidden_until_it_returns() {
         let (mut ana, mut ben) = (ana(), RoomPresence::new(2, &Collaborator::new("Ben", None)));
         ana.receive(&ben.message(0).unwrap(), 0);
         ana.on_disconnect(1);

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn progress_matches_the_shared_cases() {
+    fn progress_matches_shared_fixtures() {
         let (mut saving, mut before) = (SaveTracker::default(), 0);
         for line in
             include_str!("saving.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))

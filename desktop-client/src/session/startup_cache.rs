@@ -15,7 +15,7 @@ use super::{DocumentEntry, ServerAddress};
 const LIST: &str = "list.json";
 const LAST: &str = "last.json";
 
-/// The most recently open document.
+/// The last opened document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastDocument {
     /// Its id.
@@ -59,7 +59,7 @@ impl StartupCache {
         }
     }
 
-    /// The most recently open document.
+    /// The last opened document.
     pub fn last(&self) -> Option<LastDocument> {
         self.load(LAST)
     }
@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cache_is_per_server_and_sign_out_keeps_only_unsaved_edits() {
+    fn signing_out_clears_cache_but_keeps_unsaved_edits() {
         let state = TempDir::new();
         let read = |server: &str| StartupCache::read(state.path(), &server.parse().unwrap());
         let facts = DocumentDetails { modified: 7, folder: "Trips".into(), ..DocumentDetails::default() };

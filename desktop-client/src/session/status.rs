@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn banner_says_edits_are_stored_only_when_they_are() {
+    fn banner_reports_whether_edits_are_stored_locally() {
         assert_eq!(status(ConnectionStatus::Online, 9).banner(), None);
         assert!(status(ConnectionStatus::Offline, 0).banner().is_some_and(|text| text.contains("are saved")));
         let lost = DocumentStatus { kept: false, ..status(ConnectionStatus::Offline, 3) };

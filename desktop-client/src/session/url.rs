@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn any_document_id_is_one_segment() {
+    fn document_id_is_encoded_as_one_path_segment() {
         assert_eq!(path_segment("notes-2.md"), "notes-2.md");
         assert_eq!(path_segment("a?b#c%d"), "a%3Fb%23c%25d");
         assert_eq!(path_segment("é"), "%C3%A9");

@@ -51,7 +51,7 @@ impl BusyIndicator {
         self.update(false);
     }
 
-    /// Shows the indicator if there is still something to wait for.
+    /// Shows the indicator if work is still pending.
     pub fn update(&self, is_busy: bool) {
         let is_shown = is_busy || !self.opened.get();
         self.spinner.set_spinning(is_shown);

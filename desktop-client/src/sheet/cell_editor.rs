@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arrows_commit_when_typing_over_and_otherwise_move_caret() {
+    fn arrow_keys_commit_only_in_overwrite_mode() {
         let none = ModifierType::empty();
         let left = CellEditOutcome::Arrow { way: Direction::Left, extend: false };
         assert_eq!(outcome(Mode::Replace, Key::Left, none), Some(left));

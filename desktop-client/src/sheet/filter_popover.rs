@@ -186,7 +186,7 @@ impl Form {
                     let values = self.values.iter().filter(move |(button, _)| button.is_active() == active);
                     values.map(|(_, value)| value.clone()).collect()
                 };
-                // Values added later are shown, unless the user started from none.
+                // Values added later are shown, unless the user first cleared all.
                 if !self.all.is_active() {
                     Some(TypedCondition::Values(with(true)))
                 } else if self.values.iter().all(|(button, _)| button.is_active()) {

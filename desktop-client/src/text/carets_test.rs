@@ -74,7 +74,7 @@ fn remote_selection_covers_its_text_and_moves_with_it() {
 }
 
 #[test]
-fn unresolved_caret_stays_put_and_is_removed_when_peer_leaves() {
+fn unresolved_caret_keeps_its_last_position() {
     on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         let before = fixture.marks_at(4);
@@ -90,7 +90,7 @@ fn unresolved_caret_stays_put_and_is_removed_when_peer_leaves() {
 }
 
 #[test]
-fn name_shows_while_caret_moves_and_hides_when_idle() {
+fn name_label_is_hidden_when_caret_is_idle() {
     on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         fixture.place(Some((4, 4)));

@@ -132,7 +132,7 @@ async fn paste(
     let pictures = read.iter().filter(|_| note.is_some()).flat_map(|read| read.pictures.values());
     let mut has_failed = false;
     for (_, bytes) in pictures {
-        // After one failure, each remaining image would wait just as long.
+        // After one failure, the remaining images would time out too.
         has_failed = has_failed
             || handle.api().bytes(Method::POST, &path, Body::File(bytes.clone().into())).await.is_err();
         lost += usize::from(has_failed);
@@ -183,7 +183,7 @@ mod tests {
     use crate::ui::testing::{on_display, wait_for};
 
     #[test]
-    fn pasted_html_becomes_markdown_unless_in_code_or_own_copy() {
+    fn pasted_html_is_converted_to_markdown() {
         on_display(|| {
             let buffer = sourceview5::Buffer::new(None);
             let (handle, _sent) = handle(rustidocs_document::DocumentKind::Text, 1);

@@ -25,7 +25,7 @@ use crate::session::{Body, DirectoryError};
 use crate::ui::pixels::Pixels;
 use crate::ui::watch::Watch;
 
-/// Interval for checking for due figures and refreshing the table of contents.
+/// Interval for reloading stale figures and refreshing the table of contents.
 const TICK: Duration = Duration::from_millis(500);
 /// Retry delay when the service is unreachable.
 const RECONNECT: Duration = Duration::from_secs(2);

@@ -43,7 +43,7 @@ pub(super) struct BufferBinding {
     failed: Cell<bool>,
     /// True after text was rejected because the document would be too large.
     too_long: Cell<bool>,
-    /// True after a change from the replica has deleted a pipe, and so perhaps a table cell.
+    /// True if a change from the replica deleted a pipe, possibly removing a table cell.
     lost_pipe: Cell<bool>,
 }
 
@@ -170,7 +170,7 @@ impl BufferBinding {
         (self.edited)();
     }
 
-    /// Repairs Markdown markup that has just collided, and publishes the repair.
+    /// Repairs Markdown markup broken by a merge, and publishes the repair.
     pub(super) fn repair(&self, is_reconnect: bool) {
         let repaired = self.replica.borrow_mut().repair(is_reconnect);
         let Ok(UndoOutcome { changes, update }) = repaired else { return self.failed.set(true) };
@@ -246,7 +246,7 @@ impl BufferBinding {
         self.locate(peer.caret.as_ref()?)
     }
 
-    /// The same for any caret.
+    /// Resolves any caret.
     pub(super) fn locate(&self, caret: &Caret) -> Option<(i32, i32)> {
         let (anchor, head) = self.replica.borrow().resolve(caret)?;
         Some((offset(anchor), offset(head)))

@@ -69,7 +69,7 @@ impl Fixture {
 }
 
 #[test]
-fn command_is_one_update_and_collision_is_repaired_for_everyone() {
+fn colliding_commands_are_repaired_for_all_users() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "- Title");
@@ -151,7 +151,7 @@ fn caret_stays_before_remote_insert_unless_composing() {
 }
 
 #[test]
-fn undo_reverts_local_edits_and_moves_caret_there() {
+fn undo_moves_caret_to_the_reverted_edit() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "mine");
@@ -230,7 +230,7 @@ fn buffer_matches_replica_under_concurrent_edits() {
 }
 
 #[test]
-fn passage_starts_near_viewport_until_code_block_opens_above() {
+fn parsing_starts_near_viewport_unless_inside_a_code_block() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, &"é *word*\n\n".repeat(10_000));

@@ -216,7 +216,7 @@ impl Component for TextPage {
             }
             PageInput::Editable(editable) => {
                 self.editable = editable;
-                // The first updates can arrive before the permission to repair them.
+                // The first updates can arrive before we are allowed to repair them.
                 self.repair(true);
                 self.update_editable();
             }
@@ -285,7 +285,7 @@ impl TextPage {
         serde_json::to_value(self.input.caret()?).ok()
     }
 
-    /// Restores only the caret, so the first keystroke cannot replace a forgotten selection.
+    /// Restores only the caret, so the first keystroke cannot overwrite an old selection.
     fn go_to(&self, place: serde_json::Value) {
         let Some((_, head)) = serde_json::from_value(place).ok().and_then(|it| self.input.locate(&it)) else {
             return;
@@ -349,7 +349,7 @@ impl TextPage {
 
     fn publish_caret(&self) {
         if let Some(caret) = self.position() {
-            // A busy session gets the next position instead.
+            // If busy, the session gets the next position.
             let _ = self.handle.set_presence(CURSOR, caret);
         }
     }

@@ -15,7 +15,7 @@ use crate::session::DirectoryError;
 use crate::session::url::path_segment;
 use crate::ui::panel::{Panel, PanelResult};
 
-/// Its address gives the first sheet's name. The whole sheet is suggested, so new or sorted rows are never
+/// Used to look up the first sheet's name. The whole sheet is suggested, so new or sorted rows are never
 /// missed.
 const FIRST_CELL: &str = "A1";
 

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_match_the_shared_cases() {
+    fn counts_match_shared_fixtures() {
         for (text, expected) in
             include_str!("statistics.tsv").lines().filter_map(|line| line.split_once('\t'))
         {

@@ -45,7 +45,7 @@ pub(super) enum TagStyle {
     Link,
     /// A footnote label.
     Raised,
-    /// A word that is in no dictionary.
+    /// A misspelled word.
     Misspelt,
     Mark,
     Blank,

@@ -192,7 +192,7 @@ impl Tools {
     /// Runs a command. Returns false if it does not apply, so that the view gets the key.
     pub(super) fn run(&self, command: MarkdownCommand) -> bool {
         if matches!(command, MarkdownCommand::Backspace | MarkdownCommand::Delete) {
-            // Fast typing can be ahead of the preview.
+            // The preview can lag behind fast typing.
             self.preview.update();
             if !tables::is_in_grid(&self.view) {
                 return false;

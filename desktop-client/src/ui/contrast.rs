@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn text_is_white_on_palette_and_black_on_bright_colors() {
+    fn text_color_contrasts_with_its_background() {
         let letters = |color: &str| text_color_on(&gdk::RGBA::parse(color).unwrap());
         assert!(PALETTE.iter().all(|color| letters(color) == gdk::RGBA::WHITE));
         assert!(["#ffff00", "#ffffff", "#8ff0a4"].iter().all(|color| letters(color) == gdk::RGBA::BLACK));

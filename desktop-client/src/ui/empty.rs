@@ -29,7 +29,7 @@ pub fn no_document() -> adw::StatusPage {
         .build()
 }
 
-/// The page that replaces a document which had to close. The caller sets its description to the reason.
+/// The page shown when a document is forcibly closed. The caller sets its description to the reason.
 pub fn closed() -> adw::StatusPage {
     adw::StatusPage::builder()
         .icon_name("dialog-warning-symbolic")

@@ -37,8 +37,8 @@ impl ScreenReader {
         )
     }
 
-    /// Reads all widgets. Only those with a name in `measured` have an [area](AccessibilityTree::area). Returns `None`
-    /// while widgets are being added or removed.
+    /// Reads all widgets. Only those with a name in `measured` have an [area](AccessibilityTree::area).
+    /// Returns `None` while widgets are being added or removed.
     pub(crate) fn read_tree(&mut self, measured: &[&str]) -> Option<AccessibilityTree> {
         self.request(&[&["look"], measured].concat())
     }

@@ -39,7 +39,7 @@ struct ObservedWords {
 }
 
 #[test]
-fn killing_everything_keeps_saved_edits_and_recovers_unsaved_ones() {
+fn edits_are_recovered_after_killing_everything() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);

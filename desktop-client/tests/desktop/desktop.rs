@@ -187,7 +187,7 @@ impl Screen {
 impl Drop for BackgroundTypist {
     fn drop(&mut self) {
         self.process.kill();
-        // The kill leaves a key held down. Release it before the next window opens.
+        // Killing the process leaves a key held down. Release it before the next window opens.
         let key = |letter| match letter {
             '\n' => "Return".to_owned(),
             letter => format!("U{:04X}", u32::from(letter)),
@@ -373,7 +373,7 @@ impl AppWindow {
         let mut search = Command::new("xdotool");
         search.env("DISPLAY", &self.display).args(["search", "--onlyvisible", "--pid", &pid]);
         let found = search.output().expect("xdotool is installed");
-        // Ids increase, so a dialog's is higher than its parent window's.
+        // Window ids increase, so a dialog has a higher id than its parent window.
         let ids =
             String::from_utf8_lossy(&found.stdout).lines().filter_map(|id| id.parse::<u64>().ok()).max();
         ids.map(|id| id.to_string())

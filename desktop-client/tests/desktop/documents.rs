@@ -9,11 +9,12 @@ use crate::desktop::{AppWindow, Desktop};
 
 const NEEDS_CONNECTION: &str = "This action isn’t available offline. Reconnect and try again.";
 
-/// Chooses "Delete" for the first document in the list: its row, the row's menu button, the last item.
+/// Keys that choose "Delete" for the first document in the list: select its row, open the row's menu, and
+/// pick the last item.
 const DELETE_FIRST: [&str; 6] = ["ctrl+k", "Return", "Tab", "space", "Up", "Return"];
 
 #[test]
-fn create_rename_and_delete_lose_no_keystrokes() {
+fn managing_documents_does_not_drop_keystrokes() {
     let mut desktop = Desktop::new(Backend::new());
     let ben = start_before_the_service(&mut desktop);
     survive_queries_for_closed_windows(&ben);

@@ -58,7 +58,7 @@ fn remote_users_collaborate_behind_nginx_subpath() {
 }
 
 #[test]
-fn guest_reviewed_minutes_with_image_and_live_cells_open_in_libreoffice() {
+fn guest_reviewed_minutes_open_in_libreoffice() {
     isolated(|| {
         let servers = Servers::new(1);
         let (_service, [ana, ben]) = start(&servers);

@@ -6,7 +6,8 @@
 //!
 //! # Layout
 //!
-//! - Support: [`backend`] (servers), [`desktop`] (display, windows, keys), [`accessibility`] (the screen reader).
+//! - Support: [`backend`] (servers), [`desktop`] (display, windows, keys), [`accessibility`] (the screen
+//!   reader).
 //! - Text documents: [`collaboration`], [`other_editors`].
 //! - Spreadsheets: [`budget`], [`invoice`], [`parity`].
 //! - Managing documents: [`documents`], [`sharing`], [`versions`].

@@ -4,7 +4,7 @@ use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 #[test]
-fn app_resumes_offline_at_last_position_and_corrects_a_word() {
+fn app_resumes_at_last_position_while_offline() {
     let mut desktop = Desktop::new(Backend::new());
     std::fs::write(desktop.dir().join("en_US.aff"), "SET UTF-8\nTRY o").unwrap();
     std::fs::write(desktop.dir().join("en_US.dic"), "2\nbring\nspoons").unwrap();

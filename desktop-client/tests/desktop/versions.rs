@@ -5,7 +5,7 @@ use rustidocs_runtime::testing::{Service, TestDir, ports, wait};
 use crate::desktop::Screen;
 
 #[test]
-fn first_admin_signs_in_once_and_restores_emptied_and_deleted_docs() {
+fn admin_can_restore_cleared_and_deleted_documents() {
     let folder = TestDir::new("versions");
     let secret = folder.path().join("secret").display().to_string();
     let _service = Service::start_standalone(folder.path(), ports::free_port(), &["--secret-file", &secret]);

@@ -50,7 +50,7 @@ use rustidocs_document::text::long_text;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::time::Duration;
 
-/// Time without clients before a long document is opened. The service must run with a shorter
+/// How long a large document is left without clients before it is opened. The service must run with a shorter
 /// `--idle-after`.
 const CLOSED_FOR: Duration = Duration::from_secs(3);
 

@@ -8,7 +8,7 @@ use yrs::updates::decoder::Decode;
 use yrs::{Doc, GetString, Transact, Update};
 
 /// The updates a client has received. Decoded as late as possible, because many clients share one CPU core
-/// with the load.
+/// with the load generator.
 #[derive(Debug, Default)]
 pub(crate) struct ClientReplica {
     /// All updates, concatenated.

@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn update_replaces_text_and_unspaced_scripts_are_searchable() {
+    fn search_index_reflects_updated_text() {
         let index = WordIndex::new().unwrap();
         index
             .update(&[(1, "old words".into()), (2, "明日東京でPDF".into()), (3, "京都と東北".into())])

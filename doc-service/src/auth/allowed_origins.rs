@@ -76,8 +76,9 @@ impl AllowedOrigins {
     ///
     /// # Errors
     ///
-    /// [`OriginRejection::Origin`] or [`OriginRejection::Site`] if a page that is not allowed sent it. If hosts are
-    /// checked, [`OriginRejection::Host`] for an unknown host, and [`OriginRejection::Proxy`] if it came through a proxy.
+    /// [`OriginRejection::Origin`] or [`OriginRejection::Site`] if a page that is not allowed sent it. If
+    /// hosts are checked, [`OriginRejection::Host`] for an unknown host, and [`OriginRejection::Proxy`] if it
+    /// came through a proxy.
     pub fn check(&self, source: RequestSource<'_>) -> Result<AllowedSender, OriginRejection> {
         if self.checks_host && source.has_proxy {
             return Err(OriginRejection::Proxy);
@@ -184,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn api_clients_and_own_pages_pass_via_ip_or_known_host() {
+    fn allows_api_clients_and_same_origin_requests() {
         for host in ["127.0.0.1:8080", "localhost", "LOCALHOST:1", "[::1]:8080", "[::1]", "docs.example:99"] {
             assert_eq!(check_request(host, ""), Ok(AllowedSender::Own), "{host}");
         }

@@ -102,8 +102,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Token`] if a token is required and it is missing, fails [`Keys::check`], or is no longer
-    /// valid.
+    /// [`AccessDenied::Token`] if a token is required and it is missing, fails [`Keys::check`], or is no
+    /// longer valid.
     pub async fn authenticate(&self, token: Option<&str>, from: String) -> Result<Claims, AccessDenied> {
         let mut claims = Claims { from, ..Claims::unrestricted() };
         let Some(keys) = &self.keys else { return Ok(claims) };
@@ -128,7 +128,7 @@ impl Auth {
         entered
     }
 
-    /// Returns a member's current permissions. Those of other tokens never change.
+    /// Returns a member's current permissions. For other tokens, permissions never change.
     async fn current(&self, claims: &Claims) -> Result<Claims, AccessDenied> {
         let Some(pass) = &claims.pass else { return Ok(claims.clone()) };
         match self.members.find(claims.member().unwrap_or_default(), pass).await? {
@@ -155,8 +155,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if it is expired or
-    /// revoked, [`AccessDenied::Away`] if the cluster is unavailable.
+    /// [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if it is
+    /// expired or revoked, [`AccessDenied::Away`] if the cluster is unavailable.
     pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
         if claims.is_expired(now_s()) {
             return Err(BadToken::Expired.into());
@@ -197,7 +197,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Token`] if any of them has lost access, [`AccessDenied::Away`] if the cluster is unavailable.
+    /// [`AccessDenied::Token`] if any of them has lost access, [`AccessDenied::Away`] if the cluster is
+    /// unavailable.
     pub async fn link_role(&self, document: &DocumentId, id: &str) -> Result<AccessRole, AccessDenied> {
         let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
         for _ in 0..LINK_CHAIN_MAX {
@@ -276,8 +277,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is for one workspace or document, [`AccessDenied::Role`] if the role is
-    /// too low.
+    /// [`AccessDenied::Elsewhere`] if the token is for one workspace or document, [`AccessDenied::Role`] if
+    /// the role is too low.
     pub fn require_global_role(&self, claims: &Claims, needed: AccessRole) -> Result<(), AccessDenied> {
         match claims.scope {
             TokenScope::Everything => require_at_least(claims.role, needed),
@@ -289,9 +290,9 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is for another workspace or document, [`AccessDenied::Role`] if it cannot
-    /// write, [`AccessDenied::ChosenId`] if a workspace token specifies an id. A document token can also fail as in
-    /// [`Self::role`].
+    /// [`AccessDenied::Elsewhere`] if the token is for another workspace or document, [`AccessDenied::Role`]
+    /// if it cannot write, [`AccessDenied::ChosenId`] if a workspace token specifies an id. A document token
+    /// can also fail as in [`Self::role`].
     pub async fn authorize_create(
         &self,
         claims: &Claims,
@@ -323,8 +324,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is not for this workspace. A token for a document can also fail as
-    /// in [`Self::role`].
+    /// [`AccessDenied::Elsewhere`] if the token is not for this workspace. A token for a document can also
+    /// fail as in [`Self::role`].
     pub async fn list_scope(
         &self,
         claims: &Claims,
@@ -412,8 +413,8 @@ impl Auth {
         let _ = self.changes.send(document.cloned());
     }
 
-    /// Notifies all services of a permission change, in one document or any. Returns once the change is
-    /// saved.
+    /// Notifies all services of a permission change that affects one document or potentially all. Returns
+    /// once the change is saved.
     pub async fn announce(&self, document: Option<&DocumentId>) {
         self.links_changed(document);
         announce::links(&self.client, document).await;

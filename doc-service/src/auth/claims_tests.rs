@@ -36,7 +36,7 @@ fn custom_claims_are_allowed() {
 }
 
 #[test]
-fn errors_name_missing_invalid_and_conflicting_claims() {
+fn errors_identify_the_invalid_claim() {
     for (raw_claims, words) in [
         (json!({ "role": "read" }), "exactly one"),
         (json!({ "role": "read", "documnet": "a" }), "exactly one"),

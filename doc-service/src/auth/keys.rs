@@ -131,8 +131,8 @@ impl Keys {
     /// # Errors
     ///
     /// [`BadToken::Malformed`] if it is too long or not a JWT, [`BadToken::Algorithm`] if there is no key for
-    /// it, [`BadToken::Signature`] if the signature is wrong. Also for a wrong audience, and the errors of
-    /// [`Claims::read`].
+    /// it, [`BadToken::Signature`] if the signature is wrong. Also fails on a wrong audience, or with any
+    /// error from [`Claims::read`].
     pub fn check(&self, token: &str, now_s: u64) -> Result<Claims, BadToken> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(BadToken::Malformed);

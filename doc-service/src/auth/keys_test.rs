@@ -75,7 +75,7 @@ fn forged_tokens_are_rejected() {
         (token(&json!({ "alg": "none" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
         (token(&json!({ "alg": "NONE" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
         (token(&json!({ "typ": "JWT" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
-        // The public key as a secret.
+        // Uses the public key as an HMAC secret.
         (signed(json!({ "alg": "HS256" }), pem.as_bytes()), BadToken::Signature),
         (signed(json!({ "alg": "HS256" }), pem.trim().as_bytes()), BadToken::Signature),
         (signed(json!({ "alg": "HS256" }), &public), BadToken::Signature),

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn user_waiting_for_own_share_does_not_block_others() {
+    fn user_at_their_limit_does_not_block_others() {
         let (places, ana, ben) =
             (PermitPool::new(3, 2), || Some("ana".to_owned()), || Some("ben".to_owned()));
         let first = places.try_acquire(ana()).unwrap();

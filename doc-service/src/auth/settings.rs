@@ -27,10 +27,10 @@ pub struct AuthFlags {
     /// Public keys (JWKS) of an app or identity provider that signs tokens
     #[arg(long, env = "RUSTIDOCS_JWKS", value_name = "URL|FILE")]
     pub jwks: Option<String>,
-    /// Required audience (aud) of its tokens. Default: rustidocs
+    /// Required audience (aud) of JWKS tokens. Default: rustidocs
     #[arg(long, env = "RUSTIDOCS_JWKS_AUDIENCE", value_name = "AUD", requires = "jwks")]
     pub jwks_audience: Option<String>,
-    /// Required issuer (iss) of its tokens. Set it if the provider signs for others with the same keys
+    /// Required issuer (iss) of JWKS tokens. Set it if the provider uses the same keys for other tenants
     #[arg(long, env = "RUSTIDOCS_JWKS_ISSUER", value_name = "ISS", requires = "jwks")]
     pub jwks_issuer: Option<String>,
     /// OpenID Connect provider for signing in, such as `https://id.example`

@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn oidc_admits_invited_and_domain_users_but_not_removed_ones() {
+    fn oidc_allows_only_invited_or_domain_users() {
         let (mut team, domains) = (Team::default(), ["team.example".to_owned()]);
         let ana = team
             .add("Ana", Some("Ana@else.example"), AccessRole::Admin, MemberState::Invited)

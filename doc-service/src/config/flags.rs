@@ -141,7 +141,7 @@ pub enum AdminTask {
         /// This machine's data directory
         #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]
         data: PathBuf,
-        /// Remove this other, permanently failed machine instead
+        /// Instead, remove another machine that has permanently failed
         #[arg(long, value_name = "NAME", value_parser = machine_name)]
         dead: Option<String>,
         /// Promote its replicas even if no election is possible. Saved edits may be lost
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn list_flags_accumulate_and_last_value_wins_for_others() {
+    fn repeated_flags_accumulate_or_override() {
         let flags = parse("--log a --log=b --cluster redis://a:1,redis://b:2 --cluster redis://c:3").unwrap();
         assert_eq!((flags.log.as_str(), flags.storage.cluster.len()), ("b", 3));
     }

@@ -36,7 +36,7 @@ pub struct LocalMachine {
     pub port: u16,
     /// The invitation it joined with.
     pub invitation: Invitation,
-    /// True if this start generated a new cluster's secret, so no one has a link yet.
+    /// True if a new cluster's secret was generated during this startup, so no one has a link yet.
     pub has_new_secret: bool,
 }
 
@@ -116,7 +116,7 @@ impl LocalMachine {
         if known.as_ref().is_none_or(|known| known.name != machine.name) {
             machine.check_name().await?;
         }
-        // After that, a missing secret means the operator wants a new one.
+        // On later starts, a missing secret means the operator wants a new one.
         if known.is_none() && (secret.is_none() || flags.invitation.is_some()) {
             replace(&data.join(SECRET_FILE), &format!("{}\n", machine.invitation.key))?;
         }

@@ -74,7 +74,7 @@ pub struct LocalNode {
 
 impl LocalNode {
     /// Starts a data directory's node, creating the directory if needed. Every data directory has a `store`,
-    /// and a machine checks that it is its cluster's.
+    /// and a machine verifies that this store belongs to its cluster.
     ///
     /// # Errors
     ///

@@ -99,7 +99,7 @@ impl Collaborators {
         }
     }
 
-    /// Drops all remote users after losing the room. Local browsers must be announced again.
+    /// Drops all remote users after a disconnect from the room. Local browsers must be announced again.
     pub(crate) fn on_room_lost(&mut self) {
         self.elsewhere = Awareness::new();
         self.decode();
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn users_on_two_services_see_each_other_but_not_themselves() {
+    fn presence_is_shared_across_services() {
         let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
         let ana = here.join(Collaborator::new("Ana", None));
         let ben = here.join(Collaborator::new("Ben", None));
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn user_wrongly_reported_gone_is_reannounced() {
+    fn user_is_reannounced_after_false_disconnect() {
         let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
         let ana = here.join(Collaborator::new("Ana", None));
         there.receive(&here.announcement(0).unwrap(), 0);

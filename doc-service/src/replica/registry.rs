@@ -126,7 +126,7 @@ impl Registry {
     }
 
     async fn state_for_save(self: &Arc<Self>, id: &DocumentId) -> Option<(u64, WorkbookState)> {
-        // A save can do without a replica, so it leaves room for browsers.
+        // Saves do not require a replica, so leave capacity for browsers.
         let replica =
             if self.replicas.len() < REPLICAS_MAX / 2 { self.open(id).await.ok()? } else { self.get(id)? };
         let _ = replica.inbox.try_send(ToReplica::KeepOpen(KEPT_AFTER_SAVE));

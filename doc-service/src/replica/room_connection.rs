@@ -44,7 +44,7 @@ pub(super) enum Outgoing {
     Request(RoomRequest),
 }
 
-/// A membership, for as long as the room is open.
+/// A room membership, valid while the room is open.
 #[derive(Debug)]
 pub(super) struct RoomConnection {
     outbox: Outbox,
@@ -268,7 +268,7 @@ async fn forward_to_room(member: Membership, mut requests: mpsc::Receiver<Outgoi
             Outgoing::Answer(update) => edit(&member, update, true, &outbox).await,
         };
         if !is_there {
-            // The last message of the room is in the outbox.
+            // The room's final message is in the outbox.
             break;
         }
     }

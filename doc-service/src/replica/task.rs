@@ -29,14 +29,14 @@ use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
 use crate::store::memory;
 
-/// Interval at which selections are announced and time limits are checked while browsers are active.
+/// Interval for broadcasting selections and checking timeouts while browsers are active.
 const TICK: Duration = Duration::from_millis(50);
 
-/// The same interval otherwise, and the inactivity after which it applies.
+/// Tick interval when idle, and the period of inactivity after which it applies.
 const QUIET_TICK: Duration = Duration::from_secs(1);
 const QUIET_AFTER: Duration = Duration::from_secs(5);
 
-/// Time after which the remaining updates of a batch are applied together, whoever wrote them.
+/// Time budget after which the remaining updates in a batch are applied together, regardless of author.
 const ATTRIBUTION_BUDGET: Duration = Duration::from_secs(1);
 
 /// Maximum number of messages that are handled between view updates.
@@ -61,7 +61,7 @@ pub(super) enum Job {
     Include(Bytes, Author),
 }
 
-/// Runs until the replica fails, or until it is idle and `retire` agrees.
+/// Runs until the replica fails, or until it is idle and `retire` returns true.
 pub(super) async fn run(
     service: &Arc<Service>,
     id: &DocumentId,
@@ -107,9 +107,10 @@ struct Actor {
     content: ReplicaContent,
     memory: ReplicaMemory,
     membership: Membership,
-    /// False from losing the room until it has sent the missed edits and saved the offline ones.
+    /// False after a disconnect from the room, until the room has sent the missed edits and saved the offline
+    /// ones.
     is_current: bool,
-    /// Messages that do not fit into the queue to the room yet.
+    /// Messages waiting for space in the room's queue.
     outgoing: VecDeque<Outgoing>,
     browsers: BrowserScheduler,
     feed: Option<Feed>,
@@ -140,10 +141,10 @@ enum Wake {
     Lost(CloseReason),
     FeedFailed(CloseReason),
     Computed,
-    /// Messages, with everything that the room sent before them, so that reads see those edits.
+    /// Inbox messages, plus any earlier room events, so that reads see those edits.
     Messages(Vec<ToReplica>, Result<Vec<RoomEvent>, CloseReason>),
     Tick,
-    /// A browser, the feed or the room is ready for more.
+    /// A browser, the event feed or the room connection can accept more data.
     Ready,
 }
 
@@ -201,7 +202,8 @@ impl Actor {
                 None => pending().await,
             }
         };
-        // Poll the room late, so a flood of edits starves nothing. The inbox drains it too.
+        // Give the room low priority, so a flood of edits cannot starve other work. The inbox branch drains
+        // it too.
         tokio::select! {
             biased;
             sent = feed => sent.map_or_else(Wake::FeedFailed, |()| Wake::Ready),
@@ -359,7 +361,8 @@ impl Actor {
         self.apply_by_author(&edits)
     }
 
-    /// Applies updates with their encoded authors. For followers, each run by one author is a separate step.
+    /// Applies updates with their encoded authors. Followers see each run of updates by one author as a
+    /// separate change.
     fn apply_by_author(&mut self, mut edits: &[(Bytes, Bytes)]) -> Result<(), CloseReason> {
         let started = Instant::now();
         while let Some((_, author)) = edits.first() {
@@ -401,7 +404,7 @@ impl Actor {
         }
     }
 
-    /// Handles the loss of the room. Only browsers have state that is worth keeping: edits and undo stacks.
+    /// Handles a disconnect from the room. Only browsers have state worth keeping: edits and undo stacks.
     fn rejoin(&mut self, reason: CloseReason) -> Result<(), CloseReason> {
         match reason {
             _ if !self.is_needed_by_browsers() => return Err(reason),

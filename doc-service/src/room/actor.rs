@@ -68,7 +68,7 @@ pub(super) struct Actor {
     last_permit: Option<QuotaPermit>,
     /// Earliest time to reload after an overflow. The missing updates may still be in flight.
     reload_after: Instant,
-    /// Senders of large edits waiting to send the next chunk, and since when.
+    /// Senders waiting to send the next chunk of a large edit, each with the time it started waiting.
     paced: Vec<(Instant, oneshot::Sender<()>)>,
     stopping: Vec<oneshot::Sender<()>>,
 }
@@ -393,7 +393,8 @@ impl Actor {
     }
 }
 
-/// Waits until the simulation requests queue sizes. Not a tick, so that it can detect a missing one.
+/// Waits until the simulation requests queue sizes. This does not count as a tick, so the simulation can
+/// detect missing ticks.
 async fn report_due() {
     if cfg!(feature = "sim") { sleep(TICK).await } else { std::future::pending().await }
 }

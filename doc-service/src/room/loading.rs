@@ -100,7 +100,7 @@ impl Actor {
             Ok(update) => {
                 tracing::warn!(
                     document = %self.id,
-                    "too many updates have missing dependencies; reloading the state and log"
+                    "too many updates have missing dependencies; reloading the document"
                 );
                 content.state = Some(StoredState { covers, update: update.into() });
             }

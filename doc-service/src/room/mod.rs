@@ -8,7 +8,7 @@
 //! - [`registry`]: all open rooms. [`save`]: writes snapshots and loads documents.
 //! - [`chunked_edit`]: splits a large edit into small ones.
 //! - [`authorship`]: the author of a client's edits.
-//! - [`request`]: client requests. `questions`: the slow ones. [`message`]: all messages to a room.
+//! - [`request`]: client requests. `queries`: the slow ones. [`message`]: all messages to a room.
 //! - [`lifecycle`]: opens and closes a document. [`actor`]: the task that drives the state machine.
 //! - [`loading`]: reads from the cluster. [`publications`]: writes to it.
 //! - [`save_coordinator`]: starts saves and handles their results. [`size`]: document size and its limit.

@@ -18,8 +18,8 @@
 //!
 //! After a network change, a client reconnects while its old connection still appears alive. The new
 //! connection's first update then has a single client's state, owned by another connection. The room
-//! [checks](AwarenessOutcome::check_alive) whether that connection is alive, but only once, because a client with no
-//! state of its own that merely echoes starts the same way.
+//! [checks](AwarenessOutcome::check_alive) whether that connection is alive, but only once, because a client
+//! with no state of its own that merely echoes starts the same way.
 
 use std::collections::{BTreeMap, BTreeSet};
 

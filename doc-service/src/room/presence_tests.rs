@@ -49,7 +49,7 @@ fn connected_client_cannot_be_impersonated() {
 }
 
 #[test]
-fn client_id_is_owned_before_announcement_is_echoed() {
+fn client_id_is_reserved_before_announcement_is_echoed() {
     let mut presence = RoomPresence::default();
     presence.announce(ANA, &awareness_update(5, 1, "{}"));
     assert_eq!(presence.announce(MALLORY, &awareness_update(5, 9, "{}")).publish, None);

@@ -19,7 +19,7 @@ use crate::room::save::load::EncodedDocument;
 #[derive(Debug)]
 pub(super) struct QueryQueue {
     waiting: VecDeque<PendingQuery>,
-    /// Until then, all other work has priority.
+    /// The time until which all other work has priority.
     rests_until: Instant,
 }
 
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn readers_are_batched_and_clients_keep_their_order() {
+    fn batching_preserves_per_client_order() {
         let mut questions = QueryQueue::new(Instant::now());
         for client in 0..3 {
             questions.add(client_query(client));

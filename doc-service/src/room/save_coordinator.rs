@@ -176,7 +176,7 @@ impl Actor {
             }
             SaveRequest::HasUnlogged(reply) => _ = reply.send(self.room.unlogged().has_missing()),
             SaveRequest::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
-            // Its state would lack entries that are trimmed.
+            // The captured state would be missing entries that the save trims.
             SaveRequest::Capture { .. } if self.room.is_overflowed() => {}
             SaveRequest::Capture { with_state, reply } => match self.capture(with_state).await? {
                 Some(capture) => _ = reply.send(capture),

@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn full_document_accepts_deletions_then_edits_again() {
+    fn full_document_accepts_edits_again_after_deletions() {
         let (mut full, now) = (document(size(100, MAX)), Instant::now());
         assert!(matches!(full.admit(1, false, now), Err(CloseReason::TooBig(_, MAX))));
         assert_eq!(full.admit(1_000, true, now), Ok(()));
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn edit_too_big_after_measuring_stays_rejected_while_others_type() {
+    fn oversized_edit_is_still_rejected_while_others_type() {
         let (mut half, now) = (document(size(100, MAX / 2)), Instant::now());
         half.add(size(10, 1_000));
         assert!(matches!(half.admit(MAX / 2, false, now), Err(CloseReason::Full(_))));

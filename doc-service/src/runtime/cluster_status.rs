@@ -115,7 +115,7 @@ async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Re
 /// No seed responds.
 pub async fn report(config: &ClientConfig) -> Result<ClusterReport, String> {
     let nodes = nodes(config).await?;
-    // The others reply with a redirect.
+    // Other nodes would reply with a redirect.
     let owners = nodes.iter().filter(|node| node.slots > 0 && node.info.is_some());
     let times =
         join_all(owners.map(|node| query_text(config, &node.address, &["GET", LAST_BACKUP_KEY]))).await;
@@ -146,7 +146,7 @@ fn lag(replica: &NodeStatus, primary: &NodeStatus) -> Option<u64> {
     Some(primary.number("master_repl_offset")?.saturating_sub(replica.number("slave_repl_offset")?))
 }
 
-/// Returns why losing a single machine could cause an outage.
+/// Returns the reason, if any, why losing a single machine could cause an outage.
 fn risk(nodes: &[NodeStatus]) -> Option<String> {
     let silent: BTreeSet<&str> = nodes.iter().filter(|it| it.info.is_none()).map(|it| &*it.machine).collect();
     if !silent.is_empty() {
@@ -171,7 +171,7 @@ fn risk(nodes: &[NodeStatus]) -> Option<String> {
         }
     }
     if machines.len() < MACHINES_FOR_FAILOVER {
-        return Some("Two machines keep two copies, but automatic failover requires three.".into());
+        return Some("Two machines provide redundancy, but automatic failover requires three.".into());
     }
     let share = |machine: &str| primaries.iter().filter(|primary| primary.machine == machine).count();
     let needed = machines.into_iter().find(|machine| 2 * share(machine) >= primaries.len())?;
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn surviving_machine_loss_needs_copies_and_majority_elsewhere() {
+    fn fault_tolerance_requires_replicas_and_a_majority() {
         assert_eq!(risk_of([("a", "b", 2), ("b", "c", 2), ("c", "a", 2)]), None);
         for (shards, part) in [
             ([("a", "b", 2), ("b", "c", 1), ("c", "a", 2)], "slots on b have no in-sync replica"),

@@ -104,8 +104,8 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// [`HealthProblem::Down`] if a node reports the cluster down, and the errors of [`Health::check_settings`]. Also
-    /// [`HealthProblem::Cluster`] if the write is not saved in time.
+    /// [`HealthProblem::Down`] if a node reports the cluster down, and the errors of
+    /// [`Health::check_settings`]. Also [`HealthProblem::Cluster`] if the write is not saved in time.
     pub async fn check(&self) -> HealthResult {
         let meaning = self.check_settings().await?;
         timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;

@@ -202,11 +202,7 @@ impl Metrics {
         for (name, help, durations) in [
             ("seen_seconds", "Time from publishing an edit to receiving it on its channel", &self.seen),
             ("saved_seconds", "Time from publishing an edit until it is confirmed saved", &self.saved),
-            (
-                "snapshot_stall_seconds",
-                "Time that edits are blocked by snapshot encoding",
-                &self.snapshot_stall,
-            ),
+            ("snapshot_stall_seconds", "Time edits spend blocked by snapshot encoding", &self.snapshot_stall),
         ] {
             registry.register(name, help, durations.0.clone());
         }

@@ -55,7 +55,7 @@ impl Notifications {
         self.0.lock().get(name).inspect(|watchers| watchers.send_replace(()));
     }
 
-    /// Makes up for notifications that may have been missed.
+    /// Notifies all watchers, in case notifications were missed.
     fn notify_all(&self) {
         self.0.lock().values().for_each(|watchers| watchers.send_replace(()));
     }

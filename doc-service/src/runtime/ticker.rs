@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nearby_timers_fire_together_and_never_late() {
+    fn nearby_timers_are_coalesced() {
         let origin = Instant::now();
         let due = |ms| {
             TickOrigin(origin).aligned_deadline(origin + Duration::from_millis(ms), Duration::from_secs(3))

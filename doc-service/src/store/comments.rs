@@ -27,7 +27,7 @@ const THREADS_BYTES_MAX: usize = 2 << 20;
 /// Number of commands per document remembered for deduplication.
 const DONE_MAX: i64 = 10_000;
 
-/// Maximum documents listed as awaiting one user.
+/// Maximum documents listed as needing one user's attention.
 const COMMENTED_MAX: i64 = 1_000;
 
 /// Maximum attempts per update. An attempt fails on a concurrent change.
@@ -243,7 +243,7 @@ impl<'a> Comments<'a> {
     }
 }
 
-/// Returns the documents with a thread awaiting this user, most recently commented first.
+/// Returns the documents with a thread that needs this user's attention, most recently commented first.
 ///
 /// # Errors
 ///

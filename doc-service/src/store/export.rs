@@ -129,7 +129,7 @@ impl WorkbookState {
         evaluator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
     }
 
-    /// Returns the value of `doc:{ID}`. If the replica fails to deliver the values, they are calculated here.
+    /// Returns the value of `doc:{ID}`. If the replica cannot provide the values, they are calculated here.
     ///
     /// # Errors
     ///
@@ -223,7 +223,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn exports_are_queued_and_excess_is_rejected() {
+    async fn exports_are_rejected_when_queue_is_full() {
         let turns = ExportLimiter::for_long_work();
         let mut running = Vec::new();
         for _ in 0..TURNS_MAX {

@@ -85,7 +85,7 @@ impl MemoryBudget {
         permit.ok().and_then(Result::ok).ok_or(CatalogError::Busy)
     }
 
-    /// Runs [`run_or_offload`] that copies a document, once memory is available.
+    /// Runs work that copies a document through [`run_or_offload`], once memory is available.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-// The web app follows titles, comments, live ranges and the document list without polling.
+// The web app keeps titles, comments, live ranges and the document list up to date without polling.
 
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'

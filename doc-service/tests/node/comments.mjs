@@ -1,4 +1,4 @@
-// A guest reviews a document, and a writer decides on the suggestions.
+// A guest reviews a document, and a writer accepts or rejects the suggestions.
 
 import assert from 'node:assert/strict'
 import { accessible, faults, person, serve, text, until } from './chromium.mjs'

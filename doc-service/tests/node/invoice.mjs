@@ -69,7 +69,7 @@ const requests = {
     await saved(page)
   },
 
-  /** Downloads the document. She is warned about what the file loses. */
+  /** Downloads the document. Cleo is warned about content lost in the export. */
   async download ({ path }) {
     await page.getByRole('button', { name: 'Document options' }).click()
     const download = page.waitForEvent('download')

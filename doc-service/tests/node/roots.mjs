@@ -1,5 +1,5 @@
-// In Chromium, the owner of a document to which a guest has added other roots. See `chromium.mjs` for the
-// requests.
+// Chromium scenario for the owner of a document to which a guest has added other roots. See `chromium.mjs`
+// for the requests.
 //
 //   node roots.mjs HOST:PORT
 

@@ -354,7 +354,7 @@ const requests = {
     await ana.getByText('Changes are saved on this device').first().waitFor()
   },
 
-  /** The service is back and receives them. */
+  /** The service recovers and receives the queued values. */
   async merged () {
     await saved(ana)
     await bothShow('C1', 'offline')

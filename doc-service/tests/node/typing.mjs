@@ -273,7 +273,7 @@ const requests = {
     await keys('<Escape>')
   },
 
-  /** Input that cannot be entered is shown back in a message. */
+  /** Input that cannot be entered is displayed in a message. */
   async getBack () {
     await ahead('<Control+g>F1<Enter>=1)<Enter>5<Enter>')
     await ana.getByText('F1: Invalid formula. You typed: =1)').waitFor()

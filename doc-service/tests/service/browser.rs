@@ -20,8 +20,8 @@ fn single_node() -> ServiceFixture {
     ServiceFixture::on(Cluster::ours(1, 0), &[])
 }
 
-/// Creates a document, and more newer ones than the list shows. Those are copied inside the node, which is
-/// much faster than a thousand requests.
+/// Creates a document, then enough newer ones to push it off the list. Those are copied inside the node,
+/// which is much faster than a thousand requests.
 fn bury_document(stage: &ServiceFixture, title: &str) {
     for (id, title) in [("old", title), ("newer", "Newer")] {
         let body = json!({ "kind": "text", "id": id, "title": title });
@@ -151,7 +151,7 @@ fn web_app_opens_offline_and_clears_data_when_access_ends() {
 }
 
 #[test]
-fn titles_comments_live_ranges_and_the_list_update_without_polling() {
+fn web_app_updates_without_polling() {
     let stage = single_node();
     assert_eq!(Yjs::run(&["changes.mjs", &stage.address()]).call("follow", json!({})), json!([]));
 }

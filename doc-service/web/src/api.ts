@@ -80,7 +80,7 @@ export async function upload<T>(path: string, file: Blob): Promise<T> {
   return await json<T>(await send('POST', path, file, tokenFor(), WAIT_MS.file))
 }
 
-/** Fetches a document as a file, along with what the export loses. */
+/** Fetches a document as a file, along with a list of content lost in the export. */
 export async function requestFile(path: string, document: string): Promise<{ content: Blob; notKept: Record<string, number> }> {
   const { headers, content } = await send('GET', path, undefined, tokenFor(document), WAIT_MS.file)
   return { content, notKept: JSON.parse(headers.get('x-not-kept') ?? '{}') as Record<string, number> }

@@ -137,7 +137,7 @@ async function openText(file: File): Promise<void> {
   )
 }
 
-/** Exports a document, first showing the user what the format loses. */
+/** Exports a document, first warning the user about content that the format does not support. */
 export async function saveFile({ id, title }: DocumentInfo, format: Format): Promise<void> {
   // A CSV file contains only the open document's active sheet.
   const sheet = document.querySelector('.tab-list [aria-selected=true]')?.textContent ?? null

@@ -1,4 +1,4 @@
-// Plays a round of `shared/markdown/src/tests/intent_test.rs` with the web app's commands and Yjs.
+// Runs a round of `shared/markdown/src/tests/intent_test.rs` with the web app's commands and Yjs.
 
 import { ChangeSet, Text, type TransactionSpec } from '@codemirror/state'
 import type { EditorView } from '@codemirror/view'

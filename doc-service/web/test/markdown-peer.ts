@@ -6,8 +6,8 @@ import { json } from 'node:stream/consumers'
 import { syntaxTree } from '@codemirror/language'
 import { commands } from '../src/text/commands'
 import { play } from './concurrent'
-import { renderHtml } from './rendered'
 import { parseState, visibleText } from './notation'
+import { renderHtml } from './rendered'
 
 const NAMES: Record<string, string> = {
   Emphasis: 'em',

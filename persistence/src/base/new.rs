@@ -1,4 +1,4 @@
-//! A new base, the increment started with it, and the manifest that lists both.
+//! A new base, the increment file created with it, and the manifest that lists both.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -57,7 +57,7 @@ pub(crate) fn restore(
         };
         for item in Items::new(payload) {
             let Ok(item) = item else {
-                return Err(Error::damaged(&path, at, "the items do not fill the record"));
+                return Err(Error::damaged(&path, at, "the item lengths do not match the record length"));
             };
             if table.is_some() {
                 return Err(Error::damaged(&path, at, "unexpected data after the cut table"));
@@ -84,13 +84,13 @@ fn open(folder: &RangeDir, path: &Path, number: u64, length: u64) -> Result<Reco
     let mut file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            return Err(Error::damaged(path, 0, "the file is missing, but the manifest lists it"));
+            return Err(Error::damaged(path, 0, "the file is listed in the manifest but is missing"));
         }
         Err(error) => return Err(error).io_context("cannot open", path),
     };
     let found = file.metadata().io_context("cannot stat", path)?.len();
     if found != length {
-        let what = format!("the file has {found} bytes, but the manifest says {length}");
+        let what = format!("the file is {found} bytes, but the manifest specifies {length}");
         return Err(Error::damaged(path, found.min(length), what));
     }
     let mut raw = Vec::with_capacity(HEADER_BYTES);

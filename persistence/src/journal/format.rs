@@ -19,7 +19,7 @@ const PASS_STRIDE: u64 = 4 * 1024 * 1024;
 /// Size in bytes of a piece's header: its increment number and its position in that increment.
 const PIECE_HEADER_BYTES: usize = 16;
 
-/// A piece of an increment, stored in the journal.
+/// A chunk of an increment file, stored in the journal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct JournalPiece<'a> {
     pub(super) range: usize,
@@ -152,7 +152,7 @@ fn last_pass(journal: &[u8]) -> Result<u64, JournalError> {
     match (headers.iter().flatten().copied().flatten().max(), version) {
         (_, Some(found)) => Err(JournalError::Version(found)),
         (Some(pass), None) => Ok(pass),
-        (None, None) => Err(JournalError::Damaged(0, "neither of its headers is intact")),
+        (None, None) => Err(JournalError::Damaged(0, "both headers are corrupt")),
     }
 }
 
@@ -270,7 +270,7 @@ mod tests {
         }
 
         #[test]
-        fn bit_flip_before_last_record_is_corruption(passes in passes(), place: Index, bit in 0..8_u8) {
+        fn bit_flip_before_last_record_is_reported_as_corruption(passes in passes(), place: Index, bit in 0..8_u8) {
             let (mut bytes, places) = journal(&passes);
             let last = passes.last().unwrap();
             prop_assume!(places.len() > 1);
@@ -281,7 +281,7 @@ mod tests {
         }
 
         #[test]
-        fn lost_header_of_nonempty_pass_is_corruption(passes in passes()) {
+        fn missing_header_in_nonempty_pass_is_reported_as_corruption(passes in passes()) {
             let (mut bytes, places) = journal(&passes);
             let pass = passes.len() as u64 - 1;
             bytes[header_at(pass) as usize..][..32].fill(0);

@@ -43,9 +43,9 @@ pub(crate) struct Journal {
     pass: u64,
     /// File position of the next record.
     at: u64,
-    /// Increments with data that is durable only in the journal. The references are weak: an increment that
-    /// nothing else holds is already durable, and closing a removed file here would block until the file
-    /// system frees its space (0.2 s for 20 MB).
+    /// Increment files with data that is durable only in the journal. The references are weak: a file with no
+    /// other references is already durable, and closing a removed file here would block until the file system
+    /// frees its space (0.2 s for 20 MB).
     behind: Vec<Weak<LogFile>>,
     /// Buffer for the next record.
     record: Vec<u8>,
@@ -168,7 +168,7 @@ impl Journal {
         Ok(true)
     }
 
-    /// Increments that must be synced before the journal can be reset.
+    /// Increment files that need an fsync before the journal can be reset.
     pub(crate) fn unsynced_increments(&self) -> Vec<Arc<LogFile>> {
         self.behind.iter().filter_map(Weak::upgrade).collect()
     }

@@ -1,4 +1,4 @@
-//! Replays the journal into the increments after a crash.
+//! Replays the journal into the increment files after a crash.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -85,7 +85,7 @@ fn remove_if_exists(layout: &StoreLayout, finished: bool) -> Result<(), Error> {
     }
 }
 
-/// The increments with pieces in the journal, opened lazily.
+/// The increment files that have data in the journal, opened lazily.
 struct Increments<'a> {
     layout: &'a StoreLayout,
     manifests: BTreeMap<usize, Manifest>,
@@ -106,7 +106,7 @@ impl Increments<'_> {
         let Some(increment) = self.open(piece)? else { return Ok(false) };
         let length = increment.file.metadata().io_context("cannot stat", &increment.path)?.len();
         if piece.at > increment.end {
-            let what = format!("the file ends early; its journal records resume at byte {}", piece.at);
+            let what = format!("the file is truncated; its journal records resume at byte {}", piece.at);
             return Err(Error::damaged(&increment.path, length, what));
         }
         increment.end = increment.end.max(piece.at + piece.bytes.len() as u64);
@@ -116,7 +116,7 @@ impl Increments<'_> {
         let wrong = found.iter().zip(piece.bytes).position(|(found, right)| found != right && *found != 0);
         match wrong {
             Some(byte) => {
-                let what = "the data differs from the journal in a way that a crash cannot explain";
+                let what = "the data does not match the journal (not caused by a crash)";
                 Err(Error::damaged(&increment.path, piece.at + byte as u64, what))
             }
             None => Ok(found != piece.bytes),

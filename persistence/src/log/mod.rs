@@ -28,7 +28,7 @@ use shared::limits::{JOURNAL_RECORD_BYTES_MAX, WRITEBACK_BYTES};
 use crate::disk;
 use crate::error::{Error, IoContext};
 
-/// An increment open for appending.
+/// An increment file that is open for appending.
 #[derive(Debug)]
 pub(crate) struct LogFile {
     pub(crate) file: File,
@@ -75,7 +75,7 @@ impl LogFile {
         Ok(())
     }
 
-    /// Appends bytes that only the journal holds until [`LogFile::flush`] writes them to the file. Does
+    /// Appends bytes that stay only in the journal until [`LogFile::flush`] writes them to the file. Does
     /// nothing and returns `false` if there are too many or the disk is full. A full disk must be detected
     /// now, not after the bytes are durable.
     pub(crate) fn try_buffer(&self, bytes: &[u8]) -> bool {

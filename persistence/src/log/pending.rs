@@ -14,16 +14,17 @@ use crate::record_buffer::{BadItem, RecordBuffer};
 #[derive(Debug)]
 pub(crate) struct PendingRecords {
     records: RecordBuffer,
-    /// Generation of the next effects to be taken.
+    /// Generation of the next batch of effects that the writer takes.
     generation: Generation,
-    /// Increments that the writer must switch to, in order. Almost always empty, and at most one.
+    /// Increment files that the writer must switch to, in order. Almost always empty, and never more than
+    /// one.
     next_logs: Vec<NextLog>,
     /// Position of the dependency in the records, if they include part of a multi-slot write. The writer
     /// fills it in.
     dependency: Option<usize>,
 }
 
-/// An increment that the writer must switch to.
+/// An increment file that the writer must switch to.
 #[derive(Debug)]
 pub(crate) struct NextLog {
     pub(crate) log: Arc<LogFile>,

@@ -15,7 +15,7 @@ use crate::manifest::Manifest;
 use crate::record::{DEPENDENCY_SLOT, Items, RECORD_HEADER_BYTES, RecordItem};
 use crate::record_reader::{NextRecord, RecordReader};
 
-/// An increment as found on disk.
+/// An increment file as found on disk.
 #[derive(Debug)]
 pub(crate) struct IncrementInfo {
     pub(crate) number: u64,
@@ -68,8 +68,8 @@ pub(crate) fn walk(
         let followed = increments[index + 1..].iter().any(|later| later.length > 0);
         let increment = &mut increments[index];
         increment.start = end;
-        // An empty file means the writer never switched to it. Had it held data, the next file's start would
-        // not match.
+        // An empty file means the writer never switched to it. If it had held data, the next file's start
+        // offset would not match.
         if increment.length > 0 {
             let position = IncrementPosition { folder, before: before.as_ref(), start: end, followed };
             end = walk_one(&position, increment, &mut each)?;
@@ -94,7 +94,7 @@ fn find_increments(folder: &RangeDir, manifest: &Manifest) -> Result<Vec<Increme
                 Ok(IncrementInfo { number: *number, path, start: 0, length: metadata.len(), valid: 0 })
             }
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                Err(Error::damaged(&path, 0, "the file is missing, but the manifest lists it"))
+                Err(Error::damaged(&path, 0, "the file is listed in the manifest but is missing"))
             }
             Err(error) => Err(error).io_context("cannot stat", &path),
         }
@@ -195,7 +195,7 @@ impl IncrementPosition<'_> {
                 Err(Error::damaged(path, *end, what))
             }
             _ => {
-                let what = format!("the header says offset {}, but it must be {}", header.start, self.start);
+                let what = format!("the header has offset {}, expected {}", header.start, self.start);
                 Err(Error::damaged(&increment.path, 0, what))
             }
         }
@@ -212,7 +212,7 @@ fn walk_items(
 ) -> Result<(), Error> {
     for item in Items::new(payload) {
         let Ok(RecordItem { slot, at: item_at, bytes }) = item else {
-            return Err(Error::damaged(path, at, "the items do not fill the record"));
+            return Err(Error::damaged(path, at, "the item lengths do not match the record length"));
         };
         let logged = if slot == DEPENDENCY_SLOT {
             let malformed = || Error::damaged(path, at, "a dependency is malformed");

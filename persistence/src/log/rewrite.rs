@@ -83,7 +83,7 @@ impl Rewrite {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`], [`Error::SlotNotDumped`], [`Error::Io`]: drop the rewrite then. Unless it is
+    /// [`Error::Poisoned`], [`Error::SlotNotDumped`], [`Error::Io`]: discard the rewrite. Unless it is
     /// poisoned, the store remains intact.
     pub fn step(&mut self, dump: &mut impl FnMut(Slot, SlotDump<'_>)) -> Result<RewriteStep, Error> {
         let core = Arc::clone(&self.new.core);

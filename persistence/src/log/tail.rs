@@ -63,7 +63,9 @@ impl Tail<'_> {
             return Err(self.damaged(at, format!("{what}, and a later increment contains data")));
         }
         match self.find_valid_record(after)? {
-            Some(later) => Err(self.damaged(at, format!("{what}, but byte {later} begins a valid record"))),
+            Some(later) => {
+                Err(self.damaged(at, format!("{what}, but a valid record follows at byte {later}")))
+            }
             None => Ok(()),
         }
     }
@@ -73,7 +75,7 @@ impl Tail<'_> {
     fn reject_corrupt_length(&self, at: u64, raw: &[u8; RECORD_HEADER_BYTES]) -> Result<(), Error> {
         let payload = self.read(at + RECORD_HEADER_BYTES as u64, self.length)?;
         if crc_with_length(payload.len() as u32, raw, &payload) == RecordHeader::decode(raw).crc {
-            return Err(self.damaged(at, "the length of the record is wrong".to_owned()));
+            return Err(self.damaged(at, "incorrect record length".to_owned()));
         }
         Ok(())
     }
@@ -127,7 +129,7 @@ impl Tail<'_> {
     }
 
     fn unexplained_damage(&self, at: u64, what: &str) -> Error {
-        self.damaged(at, format!("{what}, which a crash cannot explain"))
+        self.damaged(at, format!("{what} (not caused by a crash)"))
     }
 
     fn damaged(&self, at: u64, what: String) -> Error {

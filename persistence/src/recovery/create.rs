@@ -44,7 +44,7 @@ fn parent(dir: &Path) -> &Path {
 /// Creates all ranges, empty, then the `format` file that marks them complete.
 pub(super) fn store(layout: &StoreLayout) -> Result<(), Error> {
     if fs::metadata(layout.journal()).is_ok() {
-        let what = "the file is missing, but there is a journal";
+        let what = "the file is missing, but a journal exists";
         return Err(Error::damaged(&layout.format(), 0, what));
     }
     for range in 0..RANGES {

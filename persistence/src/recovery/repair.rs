@@ -25,7 +25,7 @@ pub struct Damage {
 /// How to handle corrupt ranges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RepairMode {
-    /// Leave them as is. Makes only repairs that need no decision and lose nothing.
+    /// Leave them as is. Makes only lossless repairs that need no operator decision.
     Lossless,
     /// Mark them as not received, so that another copy resends them.
     Receive,
@@ -83,11 +83,11 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     }
     if let Some(error) = extract_damage(read_or_create_id(&layout).map(drop))? {
         write_id(&layout)?;
-        notes.push(format!("{error}. The store has a new id."));
+        notes.push(format!("{error}. The store was assigned a new ID."));
     }
     if let Some(error) = extract_damage(read_history(&layout).map(drop))? {
         clear_history(&layout)?;
-        notes.push(format!("{error}. Replicas compare all their data at the next sync."));
+        notes.push(format!("{error}. Replicas will verify all their data on the next sync."));
     }
     if let Some(error) = extract_damage(redo(&layout))? {
         let is_journal = matches!(&error, Error::Damaged { file, .. } if *file == layout.journal());
@@ -96,7 +96,7 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
         } else if is_journal {
             write_id(&layout)?;
             salvage::back_up_file(&layout.journal())?;
-            notes.push(format!("{error}. The writes in that record of the journal may be lost."));
+            notes.push(format!("{error}. The writes in that journal record may be lost."));
         } else {
             notes.push(format!("{error}. The logs will be restored from the journal."));
         }
@@ -109,7 +109,7 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     write_id(&layout)?;
     let ranges: Vec<usize> = left.iter().filter_map(|damage| damage.range).collect();
     if remedy == RepairMode::Cut {
-        // After this, the other logs do not depend on these logs' ends, and no replica has their bytes.
+        // After this, no other log depends on these logs' end offsets, and no replica has their bytes.
         recover(&layout.clone().with_skipped(&ranges), true, &())?;
         clear_history(&layout)?;
     }
@@ -117,7 +117,7 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
         let done = match remedy {
             RepairMode::Cut => salvage::keep_readable(&layout.range(range))?,
             _ => salvage::mark_for_resync(&layout.range(range))
-                .map(|()| "Another copy will send them.".into())?,
+                .map(|()| "They will be restored from another node.".into())?,
         };
         notes.push(format!("{damage}. {done}"));
     }
@@ -126,7 +126,7 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
 
 fn lock(dir: &Path) -> Result<(StoreLayout, DirectoryLock), Error> {
     let layout = StoreLayout::new(dir);
-    fs::metadata(layout.format()).or(fs::metadata(layout.id())).io_context("there is no store", dir)?;
+    fs::metadata(layout.format()).or(fs::metadata(layout.id())).io_context("no store found", dir)?;
     DirectoryLock::acquire(&layout).map(|lock| (layout, lock))
 }
 

@@ -70,6 +70,6 @@ impl fmt::Display for RecoveryReport {
 
 impl fmt::Display for TornTail {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: torn at byte {}, {} bytes cut off", self.file.display(), self.at, self.bytes)
+        write!(f, "{}: torn write at byte {}, {} bytes truncated", self.file.display(), self.at, self.bytes)
     }
 }

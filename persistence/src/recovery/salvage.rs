@@ -71,7 +71,7 @@ pub(super) fn keep_readable(folder: &RangeDir) -> Result<String, Error> {
         (manifest.start, manifest.logs) = (end, vec![number + 1]);
     }
     install(folder, &Manifest { reaches: end, ..manifest })?;
-    Ok(if lost.is_empty() { "Nothing is lost.".to_owned() } else { format!("Lost: {}.", lost.join("; ")) })
+    Ok(if lost.is_empty() { "No data was lost.".to_owned() } else { format!("Lost: {}.", lost.join("; ")) })
 }
 
 /// Backs up all of a range's files. Returns an unused file number.

@@ -143,7 +143,7 @@ fn write_spanning_two_records_of_one_range_is_atomic() {
 }
 
 #[test]
-fn incomplete_store_is_not_truncated_even_after_completion() {
+fn store_is_not_truncated_after_completing_a_partial_sync() {
     let (from, to) = (TestDir::in_memory(), TestDir::in_memory());
     let ((primary, keyspace), (copy, _)) = (start_store(&from), start_store(&to));
     let mut follower = primary.follow();

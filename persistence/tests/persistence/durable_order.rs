@@ -82,7 +82,7 @@ fn steps_of(dir: &Path, range: &str) -> Vec<String> {
 }
 
 #[test]
-fn store_is_created_range_by_range_and_gets_its_id_last() {
+fn store_id_is_written_last_during_creation() {
     let folder = TestDir::new();
     steps(folder.path());
     let dir = folder.path().join("new/store");
@@ -167,7 +167,7 @@ fn recovery_syncs_leftover_data_before_recording_it() {
 }
 
 #[test]
-fn group_is_durable_once_all_its_files_are() {
+fn group_is_durable_once_all_its_files_are_synced() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
@@ -270,7 +270,7 @@ fn full_journal_resets_once_logs_are_durable() {
 }
 
 #[test]
-fn awaited_data_is_journaled_first_and_flushed_on_log_read() {
+fn awaited_data_is_written_to_the_journal_first() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();

@@ -97,7 +97,7 @@ fn try_damaged(
 }
 
 #[test]
-fn any_flip_or_truncation_is_rejected_or_loses_only_the_tail() {
+fn corruption_is_detected_or_affects_only_the_tail() {
     let (folder, states) = create_store();
     let files = files(&folder);
     let names: Vec<_> = files.iter().map(|path| path.file_name().unwrap().to_str().unwrap()).collect();
@@ -159,7 +159,7 @@ fn bit_flipped_copies(folder: &TestDir) -> impl Iterator<Item = (TestDir, String
 }
 
 #[test]
-fn bit_flip_in_any_file_is_detected_isolated_and_repaired() {
+fn bit_flip_in_any_file_can_be_repaired() {
     let (folder, states) = create_store();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let whole = keyspace.state();

@@ -69,7 +69,7 @@ fn everysec_syncs_once_a_second_unless_a_caller_waits() {
 }
 
 #[test]
-fn fsync_no_is_on_demand_and_fsync_always_is_per_group() {
+fn fsync_frequency_follows_the_configured_policy() {
     for (fsync, commits) in [(Fsync::No, 0), (Fsync::Always, 3)] {
         let folder = TestDir::new();
         let mut config = on_demand_config(&folder);

@@ -141,7 +141,7 @@ fn store_is_readable_on_a_full_disk() {
 }
 
 #[test]
-fn durable_writes_survive_kill_as_an_exact_prefix() {
+fn durable_writes_survive_a_crash_in_order() {
     let folder = TestDir::new();
     for _ in 0..10 {
         let mut child = Child::start(APPEND_DURABLY, &folder);

@@ -55,7 +55,7 @@ fn rewrite_allows_concurrent_writes_and_survives_any_crash() {
     assert_eq!(recovered.state(), keyspace.state());
     let all = keyspace.state();
     for crash in crashes {
-        // The copy is not an atomic snapshot of all files. It is one of each range's log, though, and only
+        // The copy is not an atomic snapshot of all files, but it is atomic for each range's log, and only
         // range 0 was written.
         let (_store, recovered, _) = open(&on_demand_config(&crash)).unwrap();
         for (slot, list) in recovered.state() {
@@ -90,7 +90,7 @@ fn rewrites_are_exclusive_per_range_and_safe_to_abandon() {
 }
 
 #[test]
-fn rewrite_is_due_above_min_size_when_log_outgrows_base() {
+fn rewrite_is_triggered_when_log_outgrows_base() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();

@@ -44,7 +44,7 @@ impl Log {
         Log { path: range.join("log.1"), manifest: (manifest, bytes), folder }
     }
 
-    /// Opens the store with these bytes as its log. No other file shows that there was more.
+    /// Opens the store with these bytes as its log. No other file records that the log was longer.
     fn open_with(&self, bytes: &[u8]) -> Outcome {
         fs::write(&self.manifest.0, &self.manifest.1).unwrap();
         fs::write(&self.path, bytes).unwrap();
@@ -150,7 +150,7 @@ fn trailing_zeros_are_a_valid_crash_state() {
 }
 
 #[test]
-fn zeros_in_mid_sector_are_corruption() {
+fn zeros_within_a_sector_are_reported_as_corruption() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for (part, next) in places.iter().zip(&places[1..]) {
         for from in part + 1..*next {
@@ -165,7 +165,7 @@ fn zeros_in_mid_sector_are_corruption() {
 }
 
 #[test]
-fn lost_sector_tears_its_record() {
+fn lost_sector_is_treated_as_a_torn_write() {
     let (log, (whole, at)) = (Log::new(), long_record());
     let sectors = (at / SECTOR)..whole.len().div_ceil(SECTOR);
     assert!(sectors.len() >= 4);
@@ -207,7 +207,7 @@ fn header_spanning_two_sectors_may_lose_either_half() {
 }
 
 #[test]
-fn any_bit_flip_in_a_log_is_corruption() {
+fn any_bit_flip_in_a_log_is_detected() {
     let log = Log::new();
     for (whole, step) in [(three_records().0, 1), (long_record().0, 37)] {
         for bit in (0..whole.len() * 8).step_by(step) {
@@ -219,7 +219,7 @@ fn any_bit_flip_in_a_log_is_corruption() {
 }
 
 #[test]
-fn foreign_file_as_log_is_rejected_at_first_byte() {
+fn unrelated_file_is_rejected_as_a_log() {
     let log = Log::new();
     let (records, _) = three_records();
     let elf = [&b"\x7fELF\x02\x01\x01"[..], &[0; 600]].concat();
@@ -290,11 +290,11 @@ fn trailing_garbage_is_rejected_at_its_offset() {
 }
 
 #[test]
-fn record_with_only_a_bad_length_is_not_torn() {
+fn bad_record_length_is_not_treated_as_a_torn_write() {
     let (log, (mut whole, places)) = (Log::new(), three_records());
     whole[places[3] + 6] ^= 1;
     let Outcome::Damaged { at, what } = log.open_with(&whole) else { panic!("taken") };
-    assert_eq!((at, what.as_str()), (places[3] as u64, "the length of the record is wrong"));
+    assert_eq!((at, what.as_str()), (places[3] as u64, "incorrect record length"));
 }
 
 #[test]
@@ -311,7 +311,7 @@ fn loss_of_previously_recovered_data_is_detected() {
     let log = folder.path().join("range-00/log.1");
     let whole = fs::read(&log).unwrap();
     // Truncate the log between two records, within the last one, within the header, and to zero. Only the
-    // manifest shows that there was more.
+    // manifest records that the log was longer.
     for length in [whole.len() - 30, whole.len() - 7, 32, 20, 0] {
         fs::write(&log, &whole[..length]).unwrap();
         let Err(Error::Damaged { file, what, .. }) = open(&on_demand_config(&folder)).map(drop) else {

@@ -51,7 +51,7 @@ impl CellRange {
         lines(self.first.0, self.last.0).saturating_mul(lines(self.first.1, self.last.1))
     }
 
-    /// Returns the part above the row that `end` gives for its sheet.
+    /// Clips the range to the rows above the one that `end` returns for its sheet.
     pub(super) fn above(self, end: impl FnOnce(u32) -> i32) -> CellRange {
         CellRange { last: (self.last.0.min(end(self.sheet)).max(self.first.0), self.last.1), ..self }
     }

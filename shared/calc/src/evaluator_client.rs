@@ -5,7 +5,7 @@
 //!
 //! The engine can crash at any time, because a formula can exceed its limits (see
 //! [`process`](super::process)). That formula is then located and shows [`LIMIT_ERROR`]. If no single formula
-//! is the cause, all do.
+//! is the cause, every formula shows it.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -48,7 +48,7 @@ pub struct EvaluatorClient {
     rules: RuleFormulas,
 }
 
-/// The values as of one change, without any later ones. They may still be calculating.
+/// The values as of a given change, excluding later changes. Their calculation may still be running.
 pub struct Checkpoint {
     shared: Arc<Shared>,
     values: Arc<Slot>,

@@ -1,4 +1,4 @@
-//! Implements `TEXT` using the cell formatter (`docs/decisions/text-asks-the-formatter.md`).
+//! Implements `TEXT` using the cell formatter (`docs/decisions/text-function-formatting.md`).
 //!
 //! The engine cannot call external code, but it does expose the last link that `HYPERLINK` created in a cell.
 //! A rewritten `TEXT` therefore encodes its arguments in a link, as a request, and continues with a guess.
@@ -31,8 +31,8 @@ pub(super) const FAILED: char = '\u{fdd4}';
 /// Maximum full recalculations. A wrong guess requires another one.
 const ROUNDS_MAX: usize = 8;
 
-/// Rounds in which only requesting formulas are calculated individually. After that all are, which resolves
-/// long chains.
+/// Number of rounds in which only formulas with a request are calculated individually. Later rounds do so for
+/// all formulas, which resolves long chains.
 const SHORT_ROUNDS: usize = 2;
 
 /// Calculates all formulas, with responses in the sheet at index `sheet`. `is_random` identifies formulas

@@ -197,6 +197,6 @@ pub(super) fn to_engine_syntax(
 /// Returns true if the formula is within the engine's limits. No spreadsheet accepts more than 8192
 /// characters.
 fn fits(shown: &str) -> bool {
-    const _: () = assert!(FORMULA_NESTING_MAX <= 256, "the engine's stack is sized for this");
+    const _: () = assert!(FORMULA_NESTING_MAX <= 256, "the engine's stack size depends on this limit");
     shown.chars().count() <= 8192 && formula::check::check_nesting(shown).is_ok()
 }

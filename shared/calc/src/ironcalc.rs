@@ -41,7 +41,8 @@ pub struct IronCalc {
     skipped: Vec<SkippedRows>,
     /// True if circular references are iterated until they converge.
     iterates: bool,
-    /// True if there is an [`InputValue::OverLimit`]. The engine has no such error, so `#NULL!` represents it.
+    /// True if there is an [`InputValue::OverLimit`]. The engine has no such error, so `#NULL!` represents
+    /// it.
     has_limits: bool,
     /// True if any edit may change all results: a spill is blocked, or a spill cell was edited.
     is_tangled: bool,

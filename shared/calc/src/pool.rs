@@ -1,8 +1,8 @@
 //! A pool of engine processes shared by all workbooks.
 //!
-//! A process holds one workbook, so a formula that crashes it affects no other. It keeps that workbook after
-//! a calculation, making the next edit cheap. When there are many, the longest-idle process is reassigned to
-//! another workbook, which must then be sent in full.
+//! A process holds one workbook, so a formula that crashes it affects no other workbook. It keeps that
+//! workbook after a calculation, making the next edit cheap. When there are many, the longest-idle process is
+//! reassigned to another workbook, which must then be sent in full.
 
 use std::collections::VecDeque;
 use std::io::Result;

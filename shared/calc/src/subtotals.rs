@@ -93,7 +93,8 @@ pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[SkippedRows
     Some(out)
 }
 
-/// Tracks parentheses in a formula fragment. `open` holds the result of [`skips_hidden_rows`] for each open one.
+/// Tracks parentheses in a formula fragment. `open` holds the result of [`skips_hidden_rows`] for each open
+/// one.
 fn track_parentheses(text: &str, open: &mut Vec<Option<bool>>) {
     let mut quote = None;
     for (at, letter) in text.char_indices() {

@@ -109,7 +109,7 @@ fn errors_use_standard_spreadsheet_codes() {
 }
 
 #[test]
-fn values_track_edits_moves_other_sheets_and_names() {
+fn values_are_recalculated_when_dependencies_change() {
     let mut fixture = Fixture::new();
     let (data, edit) = fixture.document.add_sheet(Some("A name of more than thirty-one characters")).unwrap();
     fixture.apply_edit(edit);
@@ -189,7 +189,7 @@ fn rewritten_formulas_track_cells_and_keep_their_source() {
 }
 
 #[test]
-fn cancellation_residue_is_zero_for_dependents() {
+fn floating_point_residue_is_treated_as_zero() {
     let mut fixture = Fixture::new();
     for (cell, typed) in [
         ("A1", "1234.56"),
@@ -324,7 +324,7 @@ fn hostile_stored_formulas_do_not_crash_the_process() {
 }
 
 #[test]
-fn burst_of_edits_is_coalesced_and_last_wins() {
+fn rapid_edits_are_coalesced() {
     let mut fixture = Fixture::new();
     fixture.put(FIRST_SHEET, "B1", "=A1*2");
     for number in 0..500 {

@@ -133,7 +133,7 @@ fn value_over_cell_length_limit_is_not_shown() {
 }
 
 #[test]
-fn non_evaluator_binary_yields_limit_error() {
+fn wrong_evaluator_binary_returns_a_limit_error() {
     let mut fixture = Fixture::with_program(Program::new(PathBuf::from("/nonexistent")));
     fixture.fill_column(0, &["=1+1".to_owned()]);
     assert_eq!(fixture.displayed(0, 0), LIMIT_ERROR);
@@ -160,7 +160,7 @@ fn workbooks_share_processes_without_mixing_values() {
         fixture.fill_column(0, &[format!("=B1+{number}")]);
         assert_eq!(fixture.displayed(0, 0), number.to_string());
     }
-    // The last ones still have their processes; the first ones take over others'.
+    // The last workbooks still have their processes; the first ones reuse processes from other workbooks.
     for (number, fixture) in fixtures.iter_mut().enumerate().rev() {
         fixture.fill_column(1, &["100".to_owned()]);
         assert_eq!(fixture.displayed(0, 0), (100 + number).to_string());

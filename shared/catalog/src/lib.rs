@@ -240,7 +240,8 @@ impl Catalog {
         let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());
         let forget = Command::new("PEXPIRE").key(&meta).arg(TOMBSTONE.as_millis().to_string());
         match self.client.transaction(&meta, vec![delete.clone().key(&meta), bury, forget.clone()]).await {
-            // A full server accepts only commands that add nothing, and Redis 7.0 rejects transactions.
+            // An out-of-memory server accepts only commands that add no data, and Redis 7.0 rejects
+            // transactions.
             Err(error) if error.is_out_of_memory() => {
                 self.client.call(delete.idempotent()).await?;
                 self.strip(&meta).await?;

@@ -7,7 +7,7 @@ use shared::names::DocumentId;
 /// The cluster-wide channel. Each message is the [name](ChangeTopic::name) of a topic that has changed.
 pub const CHANNEL: &str = "docs:changes";
 
-/// Something that apps display and others can change.
+/// Data that apps display and other clients can change.
 #[derive(Debug, Clone, Copy)]
 pub enum ChangeTopic<'a> {
     /// The document list of this workspace.

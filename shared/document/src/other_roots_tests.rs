@@ -41,7 +41,7 @@ fn remove(document: &mut Document, name: Option<&str>) {
 }
 
 #[test]
-fn lists_and_removes_data_of_any_type_anywhere_in_a_text_document() {
+fn lists_and_removes_extra_data_in_a_text_document() {
     const BYTES: usize = 10_000;
     type HiddenDataWriter = fn(&mut TransactionMut<'_>, &str);
     let places: [(&str, HiddenDataWriter); 9] = [
@@ -125,7 +125,7 @@ fn removes_one_root_from_third_party_document() {
 }
 
 #[test]
-fn spreadsheet_rejects_other_roots_and_removes_published_ones() {
+fn spreadsheet_rejects_extra_roots() {
     let updates = [
         ("junk", build_update(2, |txn| _ = txn.get_or_insert_map("junk").insert(txn, "key", 1))),
         (SHEETS, build_update(3, |txn| _ = txn.get_or_insert_array(SHEETS).push_back(txn, 1))),

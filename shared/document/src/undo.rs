@@ -35,7 +35,7 @@ pub struct ListUndoEntry(StackItem<()>);
 pub enum Direction {
     /// Back to an earlier state.
     Undo,
-    /// Forward again.
+    /// Forward to a later state.
     Redo,
 }
 

@@ -25,8 +25,8 @@ use crate::user::EditorUser;
 ///
 /// # Errors
 ///
-/// A [`CommandRejection`] explains why the command was rejected. The document is unchanged unless the reason is
-/// [`EditError::Broken`].
+/// A [`CommandRejection`] explains why the command was rejected. The document is unchanged unless the reason
+/// is [`EditError::Broken`].
 pub fn apply(
     document: &mut SheetDocument,
     values: &Values,
@@ -129,7 +129,7 @@ fn dispatch(
             return Ok(outcome);
         }
         Operation::Type { at, text } => {
-            // A script gets an error, but a user may have typed this hours ago.
+            // API clients get an error. Users do not, because they may have typed this hours ago.
             if let Some(key) = scope.deleted_cell(&at).filter(|_| user.seen.is_some()) {
                 return Ok(document
                     .type_into_deleted(&sheet, key, &text)?

@@ -1,6 +1,6 @@
 //! The workbook editor. The desktop app, web app and API all turn input into a [`Command`], call [`apply`]
-//! and render the [`CommandOutcome`]; they never modify a workbook any other way. The editor has no widgets, sockets
-//! or threads.
+//! and render the [`CommandOutcome`]; they never modify a workbook any other way. The editor has no widgets,
+//! sockets or threads.
 //!
 //! # Examples
 //!

@@ -88,7 +88,8 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::Gone`] if it was deleted, or [`CommandRejection::NoCell`] if the address is invalid.
+    /// [`CommandRejection::Gone`] if it was deleted, or [`CommandRejection::NoCell`] if the address is
+    /// invalid.
     pub fn cell(&self, cell: &CellRef) -> Result<Position, CommandRejection> {
         match cell {
             CellRef::Indices([row, col]) => {
@@ -102,8 +103,8 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::Gone`] if a corner was deleted, or [`CommandRejection::NoCell`] if the string does not refer to
-    /// cells in this sheet.
+    /// [`CommandRejection::Gone`] if a corner was deleted, or [`CommandRejection::NoCell`] if the string does
+    /// not refer to cells in this sheet.
     pub fn selection(&self, reference: &RangeRef) -> Result<Selection, CommandRejection> {
         match reference {
             RangeRef::Corners([active, extent]) => {

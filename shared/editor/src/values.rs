@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn strings_are_parsed_unless_raw_and_numbers_keep_cell_format() {
+    fn strings_are_parsed_unless_marked_raw() {
         let mut document = SheetDocument::new(7).unwrap();
         let set = |values, raw| json!({"do": "set_values", "range": "A1", "values": [values], "raw": raw});
         run(&mut document, set(json!(["50%", "007", true]), false)).unwrap();
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn rejected_value_is_identified_and_nothing_is_entered() {
+    fn invalid_value_rejects_the_whole_write() {
         let mut document = SheetDocument::new(7).unwrap();
         run(&mut document, json!({"do": "choices", "range": "C1:C9", "source": "1, 2", "strict": true}))
             .unwrap();

@@ -98,7 +98,7 @@ mod tests {
     use crate::losses::Lost;
 
     #[test]
-    fn oversized_array_formula_keeps_values_and_is_reported_lost() {
+    fn oversized_array_formula_is_imported_as_values() {
         let cell = |row, formula| ImportedCell {
             at: Position { row, col: 0 },
             value: CellInput::Bool(true),

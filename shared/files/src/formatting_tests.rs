@@ -30,7 +30,7 @@ pub(super) fn rendered(document: &SheetDocument, name: &str) -> RenderedCell {
 }
 
 #[test]
-fn fonts_links_indents_and_sheet_settings_survive_xlsx() {
+fn formatting_round_trips_through_xlsx() {
     let mut ours = budget();
     for (name, change) in [
         ("A1", StyleChange::Size(Some(36))),
@@ -61,7 +61,7 @@ fn fonts_links_indents_and_sheet_settings_survive_xlsx() {
 }
 
 #[test]
-fn formula_rules_color_scales_and_data_bars_survive_xlsx() {
+fn conditional_formatting_round_trips_through_xlsx() {
     let mut ours = budget();
     for (test, cells) in
         [(Test::Formula, ["A2", "B4"]), (Test::Scale, ["D2", "D4"]), (Test::Bar, ["D2", "D4"])]
@@ -91,7 +91,7 @@ fn data_bar_limit_can_reference_a_cell() {
 }
 
 #[test]
-fn multi_range_charts_images_and_text_boxes_survive_xlsx() {
+fn drawings_round_trip_through_xlsx() {
     // A one-pixel image, with just enough data to identify its type and size.
     let picture = SheetImage::from_bytes(b"GIF89a\x01\0\x01\0\0\0\0;");
     for change in [
@@ -127,7 +127,7 @@ fn multi_range_charts_images_and_text_boxes_survive_xlsx() {
 }
 
 #[test]
-fn prints_titles_on_every_page_and_chart_on_first() {
+fn print_titles_repeat_on_every_page() {
     let mut ours = budget();
     ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Insert(range("C1", "D4")))).unwrap();
     ours.type_into(FIRST_SHEET, at("A70"), "The end").unwrap();
@@ -225,7 +225,7 @@ fn table_text_color_overrides_default_font_color() {
 }
 
 #[test]
-fn chart_sheet_is_kept_and_plots_hidden_rows_only_if_enabled() {
+fn chart_sheet_plots_hidden_rows_only_if_enabled() {
     for (shows_hidden, drawn) in
         [(false, &[Some(1.0), Some(4.0)][..]), (true, &[Some(1.0), Some(2.0), Some(4.0)])]
     {

@@ -26,7 +26,7 @@
 //!   reads Excel 97 to 2003 files. `binary`: reads xlsb and older xls files.
 //! - `date_time`: ISO 8601 dates and times. `element`: XML fragments as trees.
 //! - `arrays`: imported array formulas. `comparison`: finds formulas that differ from their cached values.
-//!   `kept_values`: cells whose formulas cannot be calculated.
+//!   `cached_values`: cells whose formulas cannot be calculated.
 //! - [`text`]: reads csv and tsv, and detects their dialect.
 //! - [`extensions`]: the file extensions that can be imported.
 //!

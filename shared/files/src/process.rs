@@ -31,7 +31,7 @@ pub fn serve_if_requested() -> Option<std::process::ExitCode> {
 }
 
 /// Reads a file in a separate process and waits for the result. A binary that never called the engine's
-/// `serve_if_asked`, such as a test, reads it on this thread.
+/// `serve_if_requested`, such as a test, reads it on this thread.
 ///
 /// # Errors
 ///

@@ -51,7 +51,7 @@ fn document_round_trips_through_xlsx() {
     let long_name = "A name that is longer than 31 letters";
     let (other, _) = ours.add_sheet(Some(long_name)).unwrap();
     ours.type_into(&other, at("B2"), "'007").unwrap();
-    // File formats count each of these characters as two.
+    // File formats count each of these characters as two code units.
     ours.type_into(&other, at("B3"), &"😀".repeat(20_000)).unwrap();
     let cells = [
         ("A1", "1.5"),
@@ -233,7 +233,7 @@ fn shared_formula_is_shifted_from_its_defining_cell() {
 }
 
 #[test]
-fn formula_like_text_round_trips_unevaluated_through_libreoffice() {
+fn text_resembling_a_formula_is_not_evaluated_by_libreoffice() {
     use rustidocs_calc::view::export::workbook_to_csv;
     use rustidocs_runtime::fs;
     use rustidocs_runtime::testing::{TestDir, office};
@@ -312,7 +312,7 @@ fn corrupt_and_huge_files_are_rejected_with_a_message() {
     );
     assert!(matches!(refused(import::COMPOUND), FileError::Damaged(_)));
     assert!(matches!(refused(b"PK\x03\x04 cut off"), FileError::Damaged(_)));
-    // Just zeros, but more than the size limit allows.
+    // All zeros, but larger than the size limit.
     let empty = || zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
     let mut part = empty();
     part.start_file("0", zip::write::SimpleFileOptions::default()).unwrap();
@@ -327,7 +327,7 @@ fn corrupt_and_huge_files_are_rejected_with_a_message() {
 }
 
 #[test]
-fn formulas_differing_from_cached_values_are_counted_and_annotated() {
+fn mismatches_with_cached_values_are_reported() {
     let mut book = rust_xlsxwriter::Workbook::new();
     let sheet = book.add_worksheet();
     sheet.write_column(0, 0, [10, 20, 30]).unwrap();

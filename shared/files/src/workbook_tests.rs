@@ -237,7 +237,7 @@ fn intersections_and_spill_ranges_round_trip() {
 }
 
 #[test]
-fn circular_formulas_converge_if_they_did_in_the_file() {
+fn circular_formulas_converge_as_in_the_source_file() {
     let cells = "A1 1000 | A2 =0.1*(A1+A3)/2 → 105.263157894737 | A3 =A1+A2 → 1105.26315789474 | B1 =ROUND(A2,0) → 105";
     let mut document = xlsx_round_trip(&open_and_verify(&[("S", cells)], ""));
     let sheet = document.workbook().sheets()[0].id().clone();

@@ -162,7 +162,7 @@ fn dropped_table_cell_is_reported() {
 }
 
 #[test]
-fn paste_stays_plain_if_html_adds_nothing() {
+fn unformatted_html_is_pasted_as_plain_text() {
     let own = TextExport::new("", "# **a**").for_clipboard().unwrap();
     assert!(own.contains("<strong>a</strong>"), "{own}");
     let editor =
@@ -204,7 +204,7 @@ fn archive_imports_notes_with_folders_and_images() {
 }
 
 #[test]
-fn docx_reports_its_losses() {
+fn docx_conversion_reports_unsupported_content() {
     let relations =
         br#"<Relationships><Relationship Id="a" Type="x/officeDocument" Target="d.xml"/></Relationships>"#;
     let body = br#"<document><body><p><del><r><delText>old</delText></r></del><ins><r><rPr><u/></rPr><t>new </t></r></ins>

@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn image_is_named_by_content_and_rejected_by_type_or_size() {
+    fn images_are_validated_and_named_by_content_hash() {
         let picture = DocumentImage::from_bytes(&gif(30, 20, 40)).unwrap();
         assert_eq!(
             (picture.size, DocumentImage::media_type_of(&picture.name)),

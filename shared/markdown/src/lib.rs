@@ -9,7 +9,7 @@
 //! - `spans`: the live preview, as styled source ranges.
 //! - `edit`: commands and their changes. The rules are in `inline`, `formats`, `lists` and `tables`.
 //! - `repair`: cleans up colliding markup and concurrently edited tables.
-//! - `embeds`: content embedded with `![words](address)`. `pictures`: the images a document can contain.
+//! - `embeds`: content embedded with `![words](address)`. `images`: the images a document can contain.
 //! - `outline`: a document's headings. `plain`: its text without markup.
 //! - `lines`: lines and their leading markers.
 //!

@@ -85,7 +85,8 @@ fn renumber(edit: &mut MarkdownEdit, count: usize) {
         let is_own =
             own.iter().position(|it| *it == line).is_some_and(|index| index < count || last.is_none());
         if let Some(number) = number.filter(|_| is_own) {
-            // Unlike two numbers, two whole markers can be told apart if they collide.
+            // Replace the whole marker: two colliding markers can be told apart, but two colliding numbers
+            // cannot.
             let rest = &prefix.marker[prefix.digits().len()..];
             changes.push((start..start + prefix.marker.len(), format!("{number}{rest}")));
         }

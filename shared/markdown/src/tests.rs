@@ -172,7 +172,7 @@ fn shared_desktop_and_web_cases_pass() {
 }
 
 #[test]
-fn partial_parse_matches_full_parse_and_skips_the_rest() {
+fn partial_parse_matches_full_parse() {
     let piece =
         "# A\n\n````\n```\n\n# code\n````\n\n- ```\n  a\n\n  ```\n\n  *b*\n\n~~~\n\n*c*\n~~~\n> é\n\n";
     let text = piece.repeat(1_000);

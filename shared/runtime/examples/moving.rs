@@ -126,7 +126,7 @@ async fn measure(way: MigrationMethod) -> MigrationResult {
                 let last = (SLOTS - 1).to_string();
                 let words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", &last, "NODE", &target];
                 assert!(control.call(&words).is_ok());
-                wait::until("the slots have moved", || {
+                wait::until("slot migration completed", || {
                     format!("{:?}", control.call(&["CLUSTER", "GETSLOTMIGRATIONS"])).contains("success")
                 });
             }

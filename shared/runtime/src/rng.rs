@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seed_is_reproducible_and_below_respects_its_bound() {
+    fn seeded_values_are_reproducible_and_in_range() {
         let (mut a, mut b) = (Rng::from_seed(7), Rng::from_seed(7));
         assert!((0..1_000).all(|_| a.next_u64() == b.next_u64()));
         assert!((0..1_000).all(|_| a.below(10) < 10));

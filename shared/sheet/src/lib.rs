@@ -52,7 +52,7 @@
 //! - [`style`]: cell styles and conditional formats. [`mod@format`], [`locale`]: number and date formats.
 //! - [`data`]: tables, filters, names, notes and validation. [`chart`]: charts.
 //! - [`exchange`]: CSV, JSON, the clipboard and imported files.
-//! - `laws` (feature `testing`): invariants that hold for any input.
+//! - `invariants` (feature `testing`): invariants that hold for any input.
 
 pub mod action;
 pub mod chart;

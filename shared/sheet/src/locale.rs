@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn lc_all_overrides_categories_which_override_lang() {
+    fn locale_variables_follow_posix_precedence() {
         let of = |variables: &[(&str, &str)]| {
             let find = |name: &str| variables.iter().find(|(known, _)| *known == name);
             Locale::from_environment(|name| find(name).map(|(_, value)| (*value).to_owned()))

@@ -171,7 +171,7 @@ pub const SHEET_VIEW_CELLS_MAX: usize = 20_000;
 /// Maximum characters displayed per cell in a browser. No screen is wider.
 pub const SHEET_SHOWN_CHARS_MAX: usize = 500;
 
-/// Maximum cells in a merged range that each add that many characters.
+/// Maximum number of cells in a merged range that count toward its displayed character limit.
 pub const SHEET_SHOWN_MERGED_MAX: usize = 4;
 
 /// Maximum defined names sent to a browser.

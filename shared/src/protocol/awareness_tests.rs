@@ -97,7 +97,7 @@ fn oversized_state_is_skipped_and_the_rest_applied() {
 }
 
 #[test]
-fn large_states_share_a_budget_and_small_states_always_fit() {
+fn only_large_states_count_toward_the_budget() {
     let mut awareness = Awareness::new();
     let picture = "x".repeat(AWARENESS_STATE_BYTES_MAX);
     for client in 0..100 {

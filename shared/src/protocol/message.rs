@@ -94,8 +94,8 @@ impl<'a> Message<'a> {
     ///
     /// # Errors
     ///
-    /// [`InvalidMessage::Kind`] for an unknown kind, [`InvalidMessage::Encoding`] if the message is malformed,
-    /// [`InvalidMessage::Trailing`] if bytes follow it.
+    /// [`InvalidMessage::Kind`] for an unknown kind, [`InvalidMessage::Encoding`] if the message is
+    /// malformed, [`InvalidMessage::Trailing`] if bytes follow it.
     pub fn decode_long(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
         let mut reader = Lib0Reader::new(frame);
         let message = match reader.number()? {
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_unknown_kinds_truncation_and_trailing_bytes() {
+    fn rejects_malformed_messages() {
         assert_eq!(Message::decode(&[9]), Err(InvalidMessage::Kind(9)));
         assert_eq!(Message::decode(&[0, 7, 0]), Err(InvalidMessage::Kind(7)));
         assert_eq!(Message::decode(&[]), Err(InvalidMessage::Encoding(Lib0Error::End)));

@@ -32,8 +32,8 @@ impl BoundaryScanner {
     }
 
     /// Resumes the scan. The buffer must hold everything from the last call plus any new bytes. After
-    /// [`BoundaryStatus::End`], the caller removes the reply from the buffer, and the next call starts on the next
-    /// reply.
+    /// [`BoundaryStatus::End`], the caller removes the reply from the buffer, and the next call starts on the
+    /// next reply.
     ///
     /// # Errors
     ///

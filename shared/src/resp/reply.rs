@@ -1,8 +1,8 @@
 //! Decodes server replies.
 //!
-//! First, [`BoundaryScanner`] finds the end of the reply. It is non-recursive, limits nesting and size, and never
-//! rereads a byte. Then redis-protocol's `decode_range` parses the complete reply, and its ranges become
-//! slices of the read buffer.
+//! First, [`BoundaryScanner`] finds the end of the reply. It is non-recursive, limits nesting and size, and
+//! never rereads a byte. Then redis-protocol's `decode_range` parses the complete reply, and its ranges
+//! become slices of the read buffer.
 
 use bytes::{Buf, Bytes, BytesMut};
 use redis_protocol::error::RedisProtocolError;

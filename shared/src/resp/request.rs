@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn claimed_count_does_not_allocate() {
+    fn declared_length_does_not_trigger_allocation() {
         let mut args = Vec::new();
         assert!(decode(b"*1048576\r\n$1\r\n", &mut args).is_ok());
         assert!(args.capacity() < 16);

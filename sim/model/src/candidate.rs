@@ -6,7 +6,7 @@ use crate::messages::VoteRequest;
 use crate::state::{ModelState, epoch_index, voter_ids};
 
 /// Returns true if a copy may become a candidate. The model has no failure detection: a copy may start an
-/// election at any time. This covers every FAIL, right or wrong.
+/// election at any time. This covers every FAIL, including false positives.
 pub(crate) fn can_become_candidate(config: &Config, state: &ModelState, copy: CopyId) -> bool {
     let node = state.copy(copy);
     !node.is_primary

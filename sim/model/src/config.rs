@@ -69,8 +69,8 @@ impl Config {
         }
     }
 
-    /// The election epoch that an epoch belongs to. With [`RestartPolicy::NewHistory`], each election spans two
-    /// epochs.
+    /// The election epoch that an epoch belongs to. With [`RestartPolicy::NewHistory`], each election spans
+    /// two epochs.
     pub(crate) fn voted_epoch(&self, epoch: Epoch) -> Epoch {
         match self.restart {
             RestartPolicy::ElectedAgain => epoch,

@@ -10,11 +10,11 @@ use crate::state::{ModelState, epochs};
 /// A saved write survives a failover.
 pub const FAILOVER: &str = "a failover keeps a saved write";
 /// After a failover, the new primary replies *saved* too.
-pub const SAVED_AFTER_FAILOVER: &str = "the new primary answers saved";
+pub const SAVED_AFTER_FAILOVER: &str = "the new primary acknowledges a write as saved";
 /// The in-sync set shrank, and *saved* did not wait for the copy that left.
-pub const SHRINK: &str = "saved without the one that left the in-sync set";
+pub const SHRINK: &str = "a write is saved after a copy leaves the in-sync set";
 /// A copy left the in-sync set and rejoined with all saved writes.
-pub const REENTRY: &str = "a copy enters the in-sync set again";
+pub const REENTRY: &str = "a copy rejoins the in-sync set";
 /// The old primary follows the new one as a replica.
 pub const REJOIN: &str = "the old primary rejoins as a replica";
 /// A restarted primary is elected again.

@@ -29,7 +29,7 @@ fn one_primary_per_epoch(_: &Config, state: &ModelState) -> bool {
     epochs().all(|epoch| state.sent(epoch).elected.count_ones() <= 1)
 }
 
-/// A voter votes at most once in an epoch, whatever happens to it.
+/// A voter votes at most once per epoch, regardless of failures.
 fn one_vote_per_epoch(_: &Config, state: &ModelState) -> bool {
     state.voters.iter().all(|voter| voter.votes.iter().all(|votes| votes.count_ones() <= 1))
 }
@@ -74,8 +74,8 @@ fn in_sync_logs_agree(config: &Config, state: &ModelState) -> bool {
 
 /// No copy in the newest epoch's in-sync set removes a saved entry from its log.
 ///
-/// A copy outside the set may do this. If the primary of a higher epoch makes it drop an entry, the next
-/// primary may have replied without that copy.
+/// A copy outside the set is allowed to. If a higher epoch's primary makes it drop an entry, the next primary
+/// may have acknowledged that entry without this copy.
 fn saved_writes_are_never_truncated(_: &Config, state: &ModelState) -> bool {
     !state.broken.saved_cut
 }

@@ -35,8 +35,8 @@ pub(crate) fn sync(state: &mut ModelState, primary: CopyId) {
 /// The in-sync sets that a primary may propose now.
 ///
 /// Only one proposal can be pending: a majority must record it before the next. A set contains the primary,
-/// plus copies that have acknowledged, in this epoch, everything the primary inherited and everything it
-/// replied to.
+/// plus copies that have acknowledged, in this epoch, every write that the primary inherited or confirmed to
+/// a client.
 pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) -> Vec<Isr> {
     let node = state.copy(primary);
     if !node.is_serving() || state.spent.isr_changes >= config.isr_changes {
@@ -131,8 +131,8 @@ pub(crate) fn safe_offset(config: &Config, state: &ModelState, primary: CopyId) 
     offsets.fold(usize::from(node.synced), usize::min)
 }
 
-/// Returns true if there is anything to reply to. The primary always replies for everything that is safe; a
-/// shorter reply is equivalent to an earlier one.
+/// Returns true if any write is ready to be confirmed. The primary always confirms all safe writes;
+/// confirming fewer is equivalent to replying earlier.
 pub(crate) fn can_reply(config: &Config, state: &ModelState, primary: CopyId) -> bool {
     let node = state.copy(primary);
     if !node.is_serving() {

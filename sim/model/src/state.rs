@@ -43,8 +43,8 @@ pub struct CopyState {
     pub is_candidate: bool,
     /// True for the primary of `config_epoch`. In memory only.
     pub is_primary: bool,
-    /// The offset that a copy must reach before the primary can add it to an in-sync set. Covers everything
-    /// inherited or replied to. In memory only.
+    /// The offset that a copy must reach before the primary can add it to an in-sync set. Covers all writes
+    /// inherited or confirmed to clients. In memory only.
     pub floor: u8,
     /// True if the process is stopped (SIGSTOP). It does nothing, and all messages wait.
     pub frozen: bool,
@@ -61,7 +61,7 @@ pub struct Voter {
     pub votes: [u8; EPOCHS_MAX],
     /// Version of the newest in-sync set that it has recorded, for each epoch.
     pub recorded: [u8; EPOCHS_MAX],
-    /// The epoch whose primary has its promise not to vote for others. 0 means none.
+    /// The epoch of the primary that this voter has promised not to vote against. 0 means none.
     pub promised: Epoch,
     /// The epoch whose primary relies on this voter's promise. Stored here rather than in the primary because
     /// voters get reordered.

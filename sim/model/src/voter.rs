@@ -43,7 +43,7 @@ pub(crate) fn record(state: &mut ModelState, voter: VoterId, epoch: Epoch, versi
 /// Each epoch must have only one primary, which must have all saved writes. The voter therefore rejects:
 ///
 /// - an epoch that does not exceed both its last vote and its known config epoch
-/// - a candidate that knows less than the voter
+/// - a candidate whose config epoch is older than the voter's
 /// - a candidate outside the voter's last recorded in-sync set
 /// - any other candidate while it has promised a lease to a primary
 pub(crate) fn can_vote(
@@ -81,8 +81,8 @@ pub(crate) fn crash(config: &Config, state: &mut ModelState, voter: VoterId) {
     }
 }
 
-/// `ProtocolFault::ShardVotesTwice`: a primary unaware of its successor votes in its own shard, following the voter
-/// rules. It then stops serving.
+/// `ProtocolFault::ShardVotesTwice`: a primary unaware of its successor votes in its own shard, following the
+/// voter rules. It then stops serving.
 pub(crate) fn can_vote_again(
     config: &Config,
     state: &ModelState,

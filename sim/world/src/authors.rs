@@ -77,7 +77,7 @@ impl Authors {
             let numbers = parts.and_then(|parts| parts.split_once('.'));
             let parsed =
                 numbers.and_then(|(author, number)| Some((author.parse().ok()?, number.parse().ok()?)));
-            words.push(parsed.ok_or_else(|| format!("{word:?} is no word that anybody typed"))?);
+            words.push(parsed.ok_or_else(|| format!("{word:?} was never typed by any user"))?);
         }
         Ok(words)
     }

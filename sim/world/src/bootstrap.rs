@@ -167,7 +167,7 @@ pub(crate) async fn wait_for_recovery(world: &Rc<World>, timeout: Duration) -> R
             cluster.lines().take(6).collect::<Vec<_>>().join(" ")
         );
     }
-    Err(format!("the cluster is not whole {timeout:?} after everything was mended:\n{why}"))
+    Err(format!("the cluster has not recovered {timeout:?} after all faults were cleared:\n{why}"))
 }
 
 /// Returns true if no node reports another as failed.

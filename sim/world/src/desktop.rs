@@ -53,7 +53,7 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
         sleep(Duration::from_millis(1 + rng.below(pause))).await;
         let batch = session.take();
         for notice in &batch.notices {
-            trace::line(name, format_args!("is told: {notice:?}"));
+            trace::line(name, format_args!("receives: {notice:?}"));
         }
         if let Some(news) = batch.document {
             page.replica.apply(&news.updates).map_err(|error| error.to_string())?;
@@ -109,7 +109,7 @@ impl SimEditor {
         let update = self.replica.splice(end, 0, word).map_err(|error| error.to_string())?;
         match update {
             Some(update) => self.handle.edit(update).map_err(|error| error.to_string()),
-            None => Err("a word changed nothing".into()),
+            None => Err("typing a word had no effect".into()),
         }
     }
 }

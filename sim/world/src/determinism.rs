@@ -40,6 +40,6 @@ fn first_difference(seed: u64) -> std::io::Result<Option<String>> {
     let place = texts[0].lines().zip(texts[1].lines()).enumerate().find(|(_, (a, b))| a != b);
     Ok(Some(match place {
         Some((line, (a, b))) => format!("line {}:\n  {a}\n  {b}\nrecords: {paths:?}", line + 1),
-        None => format!("one record is longer: {paths:?}"),
+        None => format!("the traces differ in length: {paths:?}"),
     }))
 }

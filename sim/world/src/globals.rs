@@ -59,7 +59,7 @@ pub(crate) async fn check(world: &Rc<World>) {
                 let answer = query(&machine.name, &words).await;
                 if answer.as_ref().and_then(Value::as_str) != Some("OK") {
                     world.report_failure(format!(
-                        "{}: {name} was saved, but {words:?} gets {answer:?}",
+                        "{}: {name} was saved, but {words:?} returned {answer:?}",
                         machine.name
                     ));
                 }

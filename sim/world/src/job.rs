@@ -51,8 +51,8 @@ pub(crate) async fn check(
     writes.sort_unstable();
     let [hash, counter, places, sorted] = companions(stream);
     let mut ask = async |words: &[&str]| match link.request(words, TIMEOUT).await {
-        Ok(Value::Error(error)) => Err(format!("{words:?} is refused: {error}")),
-        answer => answer.map_err(|_| format!("{words:?} is not answered")),
+        Ok(Value::Error(error)) => Err(format!("{words:?} was rejected: {error}")),
+        answer => answer.map_err(|_| format!("no reply to {words:?}")),
     };
     for words in [&["HKEYS", &hash][..], &["ZRANGE", &places, "0", "-1"], &["LRANGE", &sorted, "0", "-1"]] {
         let mut held = numbers(&ask(words).await?);
@@ -66,12 +66,12 @@ pub(crate) async fn check(
     // A HyperLogLog count is approximate.
     let (count, counted) = (writes.len() as u64, number(&ask(&["PFCOUNT", &counter]).await?));
     if counted.is_none_or(|counted| counted.abs_diff(count) > count.div_ceil(10)) {
-        return Err(format!("{counter} counts {counted:?}, but its stream has {count} entries"));
+        return Err(format!("{counter} is {counted:?}, but its stream has {count} entries"));
     }
     let Some(last) = writes.last() else { return Ok(()) };
     let left = numbers(&ask(&["HTTL", &hash, "FIELDS", "1", &last.to_string()]).await?);
     if left.is_empty() {
-        return Err(format!("field {last} of {hash} has lost its deadline"));
+        return Err(format!("field {last} of {hash} has lost its TTL"));
     }
     let odd = writes.iter().filter(|write| *write % 2 == 1).count() as u64;
     let pending = ask(&["XPENDING", stream, "group"]).await?;

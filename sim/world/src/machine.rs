@@ -52,24 +52,24 @@ async fn run_node(world: &World, machine: &NodeMachine) {
     }
     while machine.wipe.get() {
         match wipe(Path::new(LOG)) {
-            // A partly deleted log is corrupt, and a node rightly refuses to start with it. The disk must be
-            // repaired first.
+            // A partly deleted log is corrupt, and a node correctly refuses to start with it. The disk must
+            // be repaired first.
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                trace::line(&machine.name, format_args!("its log cannot be removed: {error}"));
+                trace::line(&machine.name, format_args!("failed to remove the log: {error}"));
                 sleep(AGAIN).await;
             }
             _ => machine.wipe.set(false),
         }
     }
     if let Some(choice) = machine.flip.take() {
-        trace::line(&machine.name, format_args!("a bit flips in {:?}", flip_bit(choice)));
+        trace::line(&machine.name, format_args!("flipping a bit in {:?}", flip_bit(choice)));
     }
     loop {
         machine.boots.set(machine.boots.get() + 1);
         trace::line(&machine.name, format_args!("starts"));
         match settings().map(RunningNode::start) {
             Ok(Ok(running)) => watch(world, machine, running.node()).await,
-            Ok(Err(error)) => trace::line(&machine.name, format_args!("does not start: {error}")),
+            Ok(Err(error)) => trace::line(&machine.name, format_args!("failed to start: {error}")),
             Err(why) => world.report_failure(why),
         }
         sleep(AGAIN).await;
@@ -159,7 +159,9 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
         if world.stage.get() == SimStage::Showing && machine.shown.borrow().is_none() {
             match dump_log(node) {
                 Ok(log) => *machine.shown.borrow_mut() = Some(log),
-                Err(error) => world.report_failure(format!("{} cannot show its log: {error}", machine.name)),
+                Err(error) => {
+                    world.report_failure(format!("failed to read the log of {}: {error}", machine.name))
+                }
             }
         }
     }
@@ -175,12 +177,12 @@ fn report_usage(machine: &NodeMachine, node: &Node, bus: &Bus) {
     for (what, count) in [
         ("clients", clients.len()),
         ("blocked clients", clients.iter().filter(|client| client.is_blocked()).count()),
-        ("bytes to a subscriber", unsent.max().unwrap_or(0)),
+        ("bytes queued for a subscriber", unsent.max().unwrap_or(0)),
         ("links", links.len()),
-        ("bytes to a node", unsaid.max().unwrap_or(0)),
+        ("bytes queued for a node", unsaid.max().unwrap_or(0)),
         ("replicas", node.replication.feeds.all().len()),
         ("slot migrations", node.slot_migrations.all().len()),
-        ("bytes not written", usize::try_from(pending).unwrap_or(usize::MAX)),
+        ("unwritten bytes", usize::try_from(pending).unwrap_or(usize::MAX)),
     ] {
         machine.host.report_gauge(what, count);
     }

@@ -111,18 +111,19 @@ impl Arguments {
             Some("run") => Command::Run,
             Some("meta") => Command::Meta,
             Some("plants") => Command::Plants,
-            _ => return Err("run, meta or plants?".into()),
+            _ => return Err("expected run, meta or plants".into()),
         };
         let (mut seed, mut plant, mut trace) = (None, "", None);
         while let Some(word) = words.next() {
-            let value = words.next().ok_or_else(|| format!("{word} takes a value"))?;
+            let value = words.next().ok_or_else(|| format!("{word} requires a value"))?;
             match word.as_str() {
                 "--seed" => {
-                    seed = Some(value.parse().map_err(|_| format!("'{value}' is no seed"))?);
+                    seed = Some(value.parse().map_err(|_| format!("invalid seed '{value}'"))?);
                 }
                 "--plant" => {
                     let known = PLANTS.iter().find(|known| **known == value);
-                    plant = known.ok_or_else(|| format!("no fault is called {value}: {PLANTS:?}"))?;
+                    plant =
+                        known.ok_or_else(|| format!("unknown fault {value}: expected one of {PLANTS:?}"))?;
                 }
                 "--trace" => trace = Some(PathBuf::from(value)),
                 _ => return Err(format!("{word}?")),

@@ -57,11 +57,14 @@ impl QuorumReader {
         let RequestOutcome::Answered(value, _) = read else { return };
         self.world.count("read");
         let value = number(&value);
-        trace::line(&self.name, format_args!("{} read {value:?}, saved was {before}", register.name));
+        trace::line(
+            &self.name,
+            format_args!("{} read {value:?}, but {before} was already saved", register.name),
+        );
         let mut oracle = self.world.oracle.borrow_mut();
         let Some(key) = oracle.keys.get_mut(&register.name) else { return };
         if let Err(why) = check_register(key, before, value) {
-            self.world.report_failure(format!("a read at QUORUM: {why}"));
+            self.world.report_failure(format!("QUORUM read failed: {why}"));
         }
         // The write was on every required disk before it became visible.
         if let Some(seen @ 1..) = value {

@@ -33,7 +33,7 @@ pub(crate) async fn begin(world: Rc<World>, key: usize, to: usize) {
     if !world.moved.borrow().contains(&name) {
         world.moved.borrow_mut().push(name.clone());
         let done = migrate_slot(&world, &name, to, || world.stage.get() == SimStage::Load).await;
-        world.count(if done { "moved by hand" } else { "moves broken off" });
+        world.count(if done { "manual migrations" } else { "migrations aborted" });
     }
 }
 
@@ -50,7 +50,7 @@ pub(crate) async fn finish(world: &Rc<World>) {
             sleep(REST).await;
         }
         if !ended {
-            world.report_failure(format!("the slot of {name} cannot be moved to an end"));
+            world.report_failure(format!("failed to finish migrating the slot of {name}"));
         }
     }
 }
@@ -70,7 +70,7 @@ async fn try_finish(world: &Rc<World>, key: &str) -> bool {
     }
     let holder = others.iter().find(|(_, holds)| *holds).map(|(number, _)| *number);
     if let Some(holder) = holder {
-        world.count("moves taken up");
+        world.count("migrations resumed");
         return migrate_slot(world, key, holder, || true).await;
     }
     let reply = query(&world.machines[owner].name, &["CLUSTER", "SETSLOT", &slot, "STABLE"]).await;

@@ -192,7 +192,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
         }
         let finished = sim.step().map_err(|error| error.to_string())?;
         if PANICS.get() > 0 {
-            return Err("something panicked".into());
+            return Err("a task panicked".into());
         }
         if finished {
             return Ok(());
@@ -203,7 +203,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
 /// Orchestrates the run as one of its clients.
 async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let formed = tokio::time::timeout(FORMING, bootstrap::form_cluster(&world)).await;
-    formed.map_err(|_| "the cluster was not formed in time")??;
+    formed.map_err(|_| "timed out forming the cluster")??;
     world.enter(SimStage::Load);
     let end = trace::now() + Duration::from_millis(LOAD_MS);
     while trace::now() < end {

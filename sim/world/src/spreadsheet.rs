@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use crate::world::{Computer, SimStage, World};
 use crate::{desktop, service, trace};
 
-/// Only one seed in this many has a spreadsheet, which keeps the daily run short.
+/// Only one in this many seeds includes a spreadsheet, which keeps the daily run short.
 const SEED_INTERVAL: u64 = 4;
 const DOCUMENT: &str = "prices";
 /// The service calculates formulas on real threads, which a seed cannot reproduce.
@@ -107,7 +107,8 @@ pub(crate) async fn check(world: &World) -> Result<(), Box<dyn Error>> {
             }
         }
     };
-    let stored = timeout(TIMEOUT, settled).await.map_err(|_| "the copies of the spreadsheet still differ")?;
+    let stored =
+        timeout(TIMEOUT, settled).await.map_err(|_| "the spreadsheet replicas have not converged")?;
     let borrowed = Vec::from_iter(world.sheet_users.iter().map(|user| user.editor.borrow()));
     let editors = Vec::from_iter(borrowed.iter().filter_map(|editor| editor.as_ref()));
     editors.iter().map(|it| &it.document).chain([&stored]).for_each(|it| oracle::check(it, &editors, false));

@@ -43,7 +43,7 @@ pub(crate) enum SimStage {
     Forming,
     /// Clients write while faults are injected.
     Load,
-    /// No more faults, no more writes.
+    /// Faults and writes have stopped.
     Healing,
     /// Nodes dump their logs.
     Showing,

@@ -91,7 +91,7 @@ pub(crate) fn package(arguments: &[String]) -> TaskResult {
             "--package",
             package.manifest,
         ]);
-        // It would warn that it does not build the files in target/package.
+        // Otherwise cargo-deb warns that it does not build the files in target/package.
         pack.arg("--quiet").arg("--output").arg(output_dir()).current_dir(root());
         run_to_completion(pack)?;
     }

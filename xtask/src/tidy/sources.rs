@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_facade_uses_sockets_and_files_outside_tests() {
+    fn only_the_runtime_facade_can_perform_io() {
         assert_eq!(violation_count("cluster/src/a.rs", "//! x\nuse std::fs::File;\n"), 1);
         assert_eq!(violation_count("shared/runtime/src/fs.rs", "//! x\nuse std::fs::File;\n"), 0);
         assert_eq!(

@@ -180,7 +180,7 @@ fn set_replication(state: &mut State) -> Result<u32> {
         _ if state.count() != 1 => raise_error(state, "redis.set_repl() requires one argument."),
         Ok(Ok(REPL_ALL)) => Ok(0),
         Ok(Ok(0..REPL_ALL)) => {
-            raise_error(state, "Only REPL_ALL is supported: every write reaches the log and the replicas.")
+            raise_error(state, "Only REPL_ALL is supported: all writes are logged and replicated.")
         }
         _ => raise_error(
             state,

@@ -38,7 +38,7 @@ impl IncomingLinks {
         self.changed.notify_waiters();
     }
 
-    /// Closes links from peers that are no longer allowed to publish here.
+    /// Closes links from peers that can no longer publish to this node.
     pub(in super::super) fn retain(&self, may: impl Fn(NodeId) -> bool) {
         let gone: Vec<_> = self.links.lock().extract_if(.., |&peer, _| !may(peer)).collect();
         for (_, link) in gone {
@@ -91,7 +91,7 @@ impl IncomingLinks {
         self.links.lock().len()
     }
 
-    /// True if no peer publishes here.
+    /// True if there are no links.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

@@ -51,7 +51,7 @@ pub struct MessageTooLong;
 pub struct MessageLinks {
     /// Links this node publishes over, ordered by peer.
     outgoing: RwLock<Vec<Arc<OutgoingLink>>>,
-    /// Links over which peers publish here.
+    /// Links from publishing peers.
     pub incoming: IncomingLinks,
     /// Timeout for a peer to accept a connection or read, in milliseconds.
     timeout_ms: AtomicU64,

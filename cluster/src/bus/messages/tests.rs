@@ -139,7 +139,7 @@ fn rejects_oversized_message_regardless_of_subscribers() {
 }
 
 #[test]
-fn slow_peer_overflow_is_counted_and_does_not_affect_others() {
+fn slow_peer_does_not_affect_other_peers() {
     let (messages, links, counters) = three_links();
     let long = vec![0; BUS_QUEUE_BYTES_MAX / 8];
     for link in &links[1..] {
@@ -184,7 +184,7 @@ async fn new_subscription_waits_for_all_peers_until_timeout() {
 }
 
 #[test]
-fn replaced_link_stops_delivering_and_leaves_successor_open() {
+fn replaced_link_stops_delivering_messages() {
     let messages = MessageLinks::default();
     let [old, new] = [1, 2].map(|since| Arc::new(IncomingLink::new(node_id(1), since)));
     messages.incoming.add(&old);

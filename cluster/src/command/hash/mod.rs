@@ -42,17 +42,17 @@ pub const COMMANDS: &[KeysCommand] = &[
     HASH.row("hscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over the fields of a hash.", hscan),
     HASH.row("hrandfield", -2, READ, ONE_KEY, "6.2.0", "Returns random fields from a hash.", hrandfield),
     HASH.row("hgetdel", -5, WRITE | FAST, ONE_KEY, "9.1.0", "Removes fields from a hash and returns their values.", hgetdel),
-    HASH.row("hgetex", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Returns the values of fields and sets when they expire.", expire::hgetex),
-    HASH.row("hsetex", -6, WRITE | DENY_OOM | FAST, ONE_KEY, "9.0.0", "Sets fields of a hash, and when they expire.", expire::hsetex),
+    HASH.row("hgetex", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Returns the values of hash fields and sets their expiration time.", expire::hgetex),
+    HASH.row("hsetex", -6, WRITE | DENY_OOM | FAST, ONE_KEY, "9.0.0", "Sets the values and expiration time of hash fields.", expire::hsetex),
     HASH.row("hexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of seconds.", expire::hexpire),
     HASH.row("hpexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of milliseconds.", expire::hpexpire),
     HASH.row("hexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in seconds.", expire::hexpireat),
     HASH.row("hpexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in milliseconds.", expire::hpexpireat),
     HASH.row("hpersist", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Removes the expiration time of fields.", expire::hpersist),
-    HASH.row("httl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the seconds until fields expire.", expire::httl),
-    HASH.row("hpttl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the milliseconds until fields expire.", expire::hpttl),
-    HASH.row("hexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns when fields expire, as Unix times in seconds.", expire::hexpiretime),
-    HASH.row("hpexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns when fields expire, as Unix times in milliseconds.", expire::hpexpiretime),
+    HASH.row("httl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the TTL of hash fields in seconds.", expire::httl),
+    HASH.row("hpttl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the TTL of hash fields in milliseconds.", expire::hpttl),
+    HASH.row("hexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the expiration time of fields as a Unix timestamp in seconds.", expire::hexpiretime),
+    HASH.row("hpexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the expiration time of fields as a Unix timestamp in milliseconds.", expire::hpexpiretime),
 ];
 
 fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Result<usize, CommandError> {

@@ -26,8 +26,8 @@ const COUNT_DEFAULT: usize = 10;
 /// Number of expired or other-database keys RANDOMKEY can draw before falling back to a full scan.
 const RANDOM_TRIES: usize = 64;
 
-/// Number of keys from other databases that count as one toward COUNT. Scanning a small database alongside a
-/// large one then takes few calls, each of them short.
+/// Number of keys from other databases that count as one toward COUNT. This lets a small database next to a
+/// large one be scanned in a few short calls.
 const FOREIGN_KEYS_PER_COUNT: usize = 64;
 
 /// Key filter for SCAN and KEYS.
@@ -144,7 +144,7 @@ fn scan_leaf(
 /// match. Replies with the next cursor and the numbers of keys scanned and removed. Iteration starts and ends
 /// at cursor 0.
 ///
-/// Key order differs per process. A cursor identifies its order, so a new slot owner starts over.
+/// Key order differs per process. The cursor records which order, so a new slot owner restarts.
 ///
 /// # Errors
 ///

@@ -230,7 +230,7 @@ fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &m
 
 /// Collects values, failing if they exceed [`VALUES_BYTES_MAX`].
 fn collect_within_limit<'a>(values: impl Iterator<Item = Value<'a>>) -> Result<Vec<Value<'a>>> {
-    const TOO_LARGE: &str = "ERR the weights or the result of SORT would take more than 1 GiB";
+    const TOO_LARGE: &str = "ERR the weights or the result of SORT would exceed 1 GiB";
     let mut bytes = 0;
     let counted = values.map(|value| {
         bytes += size_of::<Value<'_>>() + value.as_deref().map_or(0, <[u8]>::len);

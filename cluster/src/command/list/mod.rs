@@ -39,7 +39,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     LIST.row("lset", 4, WRITE | DENY_OOM, ONE_KEY, "1.0.0", "Replaces the element at an index of a list.", lset),
     LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "2.2.0", "Inserts an element before or after another.", linsert),
     LIST.row("lrem", 4, WRITE, ONE_KEY, "1.0.0", "Removes matching elements from a list.", lrem),
-    LIST.row("ltrim", 4, WRITE, ONE_KEY, "1.0.0", "Keeps a range of a list and removes the rest.", ltrim),
+    LIST.row("ltrim", 4, WRITE, ONE_KEY, "1.0.0", "Trims a list to the specified range.", ltrim),
     LIST.row("lpos", -3, READ, ONE_KEY, "6.0.6", "Returns the indices of matching elements in a list.", lpos),
     LIST.row("lmove", 5, WRITE | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element from one list to another.", lmove),
     LIST.row("rpoplpush", 3, WRITE | DENY_OOM, TWO_KEYS, "1.2.0", "Moves the tail of one list to the head of another.", rpoplpush),

@@ -60,8 +60,8 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Re
     Ok(all)
 }
 
-/// Returns the members of the first set that are in no other. Picks one of two algorithms by estimated cost.
-/// The algorithms and the choice match Redis, because they also determine the result's encoding.
+/// Returns the members unique to the first set. Picks one of two algorithms by estimated cost. The algorithms
+/// and the choice match Redis, because they also determine the result's encoding.
 fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
     let mut sizes = Vec::with_capacity(keys.len());
     context.count_lookups(true);

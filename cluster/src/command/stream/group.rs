@@ -15,7 +15,7 @@ const HELP: &[&str] = &[
     "CREATECONSUMER <key> <groupname> <consumer>",
     "    Add a consumer to a group.",
     "DELCONSUMER <key> <groupname> <consumer>",
-    "    Remove a consumer with its pending entries.",
+    "    Remove a consumer and its pending entries.",
     "DESTROY <key> <groupname>",
     "    Remove a group.",
     "SETID <key> <groupname> <id|$> [ENTRIESREAD <count>]",
@@ -75,7 +75,7 @@ fn stream_with_group<'c>(
     if stream.groups().contains_key(args.at(3)) { Ok(stream) } else { Err(no_group(args.at(2), args.at(3))) }
 }
 
-/// Reports a change for which the request is logged verbatim.
+/// Reports a change, logging the request verbatim.
 fn report_change(context: &mut KeyContext<'_>, args: Args<'_>, event: &'static str) {
     context.mark_changed_unwatched(args.at(2));
     context.add_event(args.at(2), KeyspaceEvent::stream(event));

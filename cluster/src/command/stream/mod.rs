@@ -41,7 +41,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     STREAM.row("xdel", -3, WRITE | FAST, ONE_KEY, "5.0.0", "Removes entries from a stream.", xdel),
     STREAM.row("xlen", 2, READ | FAST, ONE_KEY, "5.0.0", "Returns the number of entries in a stream.", xlen),
     STREAM.row("xrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of ids.", read::xrange),
-    STREAM.row("xrevrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of ids, last first.", read::xrevrange),
+    STREAM.row("xrevrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of IDs, in reverse order.", read::xrevrange),
     STREAM.row("xread", -4, READ | WAITS, AFTER_STREAMS, "5.0.0", "Returns entries after an ID, optionally blocking.", read::xread),
     STREAM.row("xinfo", -2, READ, SECOND, "5.0.0", "Returns information about a stream.", info::xinfo),
     STREAM.row("xsetid", -3, WRITE | DENY_OOM | FAST, ONE_KEY, "5.0.0", "Sets the last id of a stream.", xsetid),

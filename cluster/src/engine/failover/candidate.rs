@@ -12,9 +12,9 @@ use crate::engine::message::{Message, Vote, VoteRequest};
 use crate::engine::{Effect, Engine};
 use crate::topology::{CopyId, Health, InSyncSet, Member, Moment, PrimaryState, Terms};
 
-/// A candidate waits the node timeout divided by this for each copy with a longer log or better priority.
+/// Node timeout divisor for a candidate's delay per copy with a longer log or better priority.
 const HEAD_STARTS: u64 = 5;
-/// Random jitter of up to the node timeout divided by this keeps equally ranked copies from starting
+/// Node timeout divisor for the maximum jitter, which keeps equally ranked copies from starting
 /// simultaneously.
 const JITTERS: u64 = 10;
 /// Election timeout, in node timeouts. The candidate then gives up and retries.
@@ -76,7 +76,7 @@ impl Engine {
         let before = self.candidate_epoch();
         self.start_or_end_candidacy(now, rng);
         if before > self.candidate_epoch() {
-            // Our voters make no promises to the primary until they learn that we gave up.
+            // Our voters make no promises to the primary until they learn we withdrew.
             self.send_heartbeat_to_voters(now, rng);
         }
     }

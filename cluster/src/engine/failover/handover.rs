@@ -146,7 +146,7 @@ impl Engine {
                 && (state.committed.copies.contains(&copy) || state.required_copies(me).contains(&copy))
         };
         if self.is_active_primary() && self.topology.primary_state.as_ref().is_some_and(counts) {
-            tracing::warn!(replica = %copy.node, "the log is missing data that a replica has; stepping down");
+            tracing::warn!(replica = %copy.node, "the log is behind a replica's; stepping down");
             self.resign(now);
         }
     }

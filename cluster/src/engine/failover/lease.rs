@@ -1,7 +1,7 @@
 //! Leases: a primary can serve on its own while a majority has promised not to vote against it.
 //!
 //! A voter makes this promise in its reply to a ping, for the requested duration (at most one node timeout).
-//! The primary counts a shorter duration, starting when it sent the ping. Its lease therefore expires before
+//! The primary uses a shorter duration, timed from when it sent the ping. Its lease therefore expires before
 //! the promise, unless the clocks drift by more than one eighth.
 
 use rustidocs_runtime::rng::Rng;
@@ -33,7 +33,7 @@ pub(crate) struct Promise {
 /// A promise this primary received from a voter.
 #[derive(Debug, Default)]
 pub(crate) struct LeaseGrant {
-    /// Expiry of the promise, as counted by this primary.
+    /// Expiry of the promise on this primary's clock.
     until: Moment,
     /// The terms known to the voter.
     terms: Terms,

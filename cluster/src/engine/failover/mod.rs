@@ -81,7 +81,7 @@ pub(crate) struct Failover {
     log: LogStatus,
     /// True once the log is open. Before that, this node does not know its own state.
     opened: bool,
-    /// True if this is a primary's log, which records this process's writes as its own.
+    /// True if the log is in primary mode, recording this process's writes as its own.
     owns_log: bool,
     /// Earliest time to vote after a restart, once all earlier promises have expired.
     votes_from: Moment,
@@ -154,11 +154,11 @@ impl Failover {
     pub(crate) fn collection_sizes(&self) -> [(&'static str, usize); 7] {
         [
             ("promises", self.promises.len()),
-            ("promises heard", self.lease.len()),
-            ("voters that overrule", self.overruled_by.len()),
-            ("voters that have recorded", self.recorded_by.len()),
-            ("copies that join", self.joining.len()),
-            ("copies that are absent", self.absent.len()),
+            ("promises received", self.lease.len()),
+            ("overruling voters", self.overruled_by.len()),
+            ("confirmed voters", self.recorded_by.len()),
+            ("joining copies", self.joining.len()),
+            ("absent copies", self.absent.len()),
             ("orphans", self.orphans.len()),
         ]
     }

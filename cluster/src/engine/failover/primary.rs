@@ -85,7 +85,7 @@ impl Engine {
             return self.resign(now);
         }
         if self.is_overruled() && self.leased_until().is_some_and(|until| until <= now) {
-            tracing::warn!("this term has lost its majority; a new election is required");
+            tracing::warn!("lost the majority for this term; a new election is required");
             return self.resign(now);
         }
         let waited_for = self.failover.waited_for.clone().unwrap_or_default();

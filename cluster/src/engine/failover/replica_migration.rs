@@ -5,7 +5,7 @@
 use crate::engine::{Effect, Engine};
 use crate::topology::{Member, Moment};
 
-/// Node timeouts before an orphaned primary gets a replica from another shard. Gives its own time to return.
+/// Node timeouts an orphaned primary waits for its replicas to return before getting one from another shard.
 const ORPHAN_TIMEOUTS: u64 = 5;
 
 impl Engine {

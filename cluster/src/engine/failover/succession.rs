@@ -31,7 +31,10 @@ impl Engine {
             Some(primary) => self.topology.member(primary).map(|primary| primary.term),
         };
         if known.is_none_or(|known| term > known) {
-            tracing::warn!(primary = %sender, %term, "another node in this shard was elected; following it");
+            tracing::warn!(
+                primary = %sender, %term,
+                "another node in this shard was elected; becoming its replica"
+            );
             self.follow(sender);
         }
     }

@@ -70,8 +70,8 @@ impl Engine {
         self.send_to(candidate, Message::Vote(vote));
     }
 
-    /// True if this voter already voted for the candidate in that epoch and it is still running. The vote is
-    /// then resent with current information, which may let previously incompatible votes be counted together.
+    /// True if this voter already voted for the candidate in that epoch and it has not withdrawn. The vote is
+    /// resent with current information, which may let previously incompatible votes be counted together.
     fn has_voted(&self, candidate: NodeId, request: &VoteRequest) -> bool {
         let votes = self.topology.shard(request.shard).map(|shard| &shard.votes);
         self.failover.voted == Some((candidate, request.epoch))

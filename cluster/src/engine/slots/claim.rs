@@ -5,10 +5,10 @@
 //!    electable copies in its shard persist this before the next step.
 //! 2. It sends the old owner a [`Message::ClaimRequest`], retrying until it gets a reply. Some keys may still
 //!    be in transit or left on the old owner.
-//! 3. The old owner releases the slot ([`Engine::release_slot`]) once it holds none of its keys, and replies once
-//!    all electable copies in its shard have persisted this ([`Message::ClaimAnswer`]). The migration is now
-//!    irreversible: that shard's primary accepts the claim in any epoch and rejects all other changes to the
-//!    slot.
+//! 3. The old owner releases the slot ([`Engine::release_slot`]) once it holds none of its keys, and replies
+//!    once all electable copies in its shard have persisted this ([`Message::ClaimAnswer`]). The migration is
+//!    now irreversible: that shard's primary accepts the claim in any epoch and rejects all other changes to
+//!    the slot.
 //! 4. The new owner claims the slot ([`Engine::complete`]). Until the old owner receives the claim, it keeps
 //!    redirecting clients.
 //!
@@ -26,7 +26,7 @@ use crate::engine::{Effect, Engine};
 use crate::keyspace::SlotKeys;
 use crate::topology::{ShardId, Transfer, TransferId, TransferRole};
 
-/// Number of ticks for which a claim is expected on a slot with keys in transit.
+/// Ticks to wait for a claim on a slot with keys in transit.
 const LEAVING_TICKS: u8 = 4;
 
 impl Engine {
@@ -215,7 +215,7 @@ impl Engine {
         }
     }
 
-    /// Ages expected claims by one tick. A claim request arrives either soon or never.
+    /// Ages expected claims by one tick. A claim request arrives quickly, if at all.
     pub(crate) fn expire_leaving_slots(&mut self) {
         self.transfers.leaving.retain(|_, ticks| {
             *ticks += 1;

@@ -1,10 +1,10 @@
 //! The fault-tolerant protocol by which two shards agree on who owns streamed slots. A pure part of the
 //! gossip engine's state.
 //!
-//! 1. The source hands off the slots ([`Engine::hand_off_slots`]): it stops serving and claiming them, in a new config
-//!    epoch. All electable copies in its shard persist this before the target is notified.
-//! 2. The target accepts ([`Engine::accept_slots`]). Before it serves the slots, all electable copies in its shard
-//!    persist both the acceptance and all the slots' data.
+//! 1. The source hands off the slots ([`Engine::hand_off_slots`]): it stops serving and claiming them, in a
+//!    new config epoch. All electable copies in its shard persist this before the target is notified.
+//! 2. The target accepts ([`Engine::accept_slots`]). Before it serves the slots, all electable copies in its
+//!    shard persist both the acceptance and all the slots' data.
 //! 3. The target completes the transfer ([`Engine::complete`]), serving and claiming the slots. The source
 //!    receives the claim and deletes the keys.
 //!
@@ -51,10 +51,10 @@ impl TransferState {
     /// Size of each transfer collection.
     pub(crate) fn collection_sizes(&self) -> [(&'static str, usize); 4] {
         [
-            ("transfers that are driven", self.driven.len()),
-            ("transfers that are refused", self.refused.len()),
-            ("claims that are allowed", self.allowed.len()),
-            ("slots that are leaving", self.leaving.len()),
+            ("active transfers", self.driven.len()),
+            ("rejected transfers", self.refused.len()),
+            ("allowed claims", self.allowed.len()),
+            ("outgoing slots", self.leaving.len()),
         ]
     }
 }
@@ -185,7 +185,7 @@ impl Engine {
         Ok(self.broadcast_claim())
     }
 
-    /// Same, for several slots imported key by key. Returns the claims that succeeded.
+    /// Batch variant for slots imported key by key. Returns the claims that succeeded.
     pub fn complete_claims(&mut self, ids: impl Iterator<Item = TransferId>) -> Vec<TransferId> {
         let made: Vec<TransferId> = ids.filter(|id| self.take_ownership(*id).is_ok()).collect();
         if !made.is_empty() {
@@ -358,7 +358,7 @@ impl Engine {
         if !knows || !open || !self.may_serve() {
             return;
         }
-        tracing::warn!(transfer = %id, "the other shard did not claim the slots; serving them here again");
+        tracing::warn!(transfer = %id, "the other shard did not claim the slots; resuming ownership");
         self.topology.transfers.remove(&id);
         self.take_new_epoch();
     }

@@ -7,7 +7,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 12, ..ProptestConfig::default() })]
 
     #[test]
-    fn converges_after_loss_delay_restarts_and_outages(
+    fn cluster_converges_after_network_faults_and_restarts(
         seed: u64,
         nodes in 2_usize..8,
         loss in 0_u64..40,

@@ -12,7 +12,7 @@ fn wake(network: &mut Network, node: usize) {
 }
 
 #[test]
-fn silent_node_goes_pfail_on_timeout_then_fail_by_majority() {
+fn unresponsive_node_is_marked_pfail_and_then_fail() {
     let mut network = Network::with_cluster(3, 1);
     silence(&mut network, 2);
     network.run(TIMEOUT_MS - 100);
@@ -22,7 +22,7 @@ fn silent_node_goes_pfail_on_timeout_then_fail_by_majority() {
 }
 
 #[test]
-fn single_suspicion_does_not_fail_node() {
+fn one_failure_report_does_not_mark_a_node_as_failed() {
     let mut network = Network::with_cluster(5, 2);
     // Isolate node 0. The other four stay connected.
     silence(&mut network, 0);
@@ -62,7 +62,7 @@ fn failed_primary_recovers_only_after_two_timeouts() {
 }
 
 #[test]
-fn brief_loss_of_all_links_fails_no_node() {
+fn brief_network_outage_does_not_mark_nodes_as_failed() {
     let mut network = Network::with_cluster(4, 5);
     for node in 0..4 {
         network.cut_links(node);
@@ -103,8 +103,7 @@ fn failure_reports_expire() {
     silence(&mut network, 4);
     assert!(network.run_until(3 * TIMEOUT_MS, |n| n.is_failed(0, 4)));
     let (id, now) = (network.id(4), crate::topology::Moment::from_ms(network.now));
-    // The node that counted the majority has reports from two others. A node that was only notified may have
-    // fewer.
+    // The node that detected the majority has reports from two others. Nodes it only notified may have fewer.
     let judge = network.engines[..4].iter().find(|engine| engine.failure_reports(id, now) >= 2);
     assert_eq!(judge.map(|engine| engine.failure_reports(id, now.after(2 * TIMEOUT_MS + 1))), Some(0));
 }

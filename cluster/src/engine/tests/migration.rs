@@ -39,7 +39,7 @@ fn release_slot(network: &mut Network, slot: Slot, from: usize, to: NodeId) {
     network.execute(from, |engine, _, _| engine.set_slot_node(slot, to, SlotKeys::None)).unwrap();
 }
 
-/// Has a node claim a slot it imported. Fails unless the owner agrees promptly.
+/// Claims an imported slot on a node. Fails unless the owner agrees promptly.
 fn claim(network: &mut Network, slot: Slot, node: usize) -> Result<(), ClusterAdminError> {
     network.execute(node, |engine, _, _| engine.claim_imported(claim_id(), slot)).unwrap();
     complete(network, node)
@@ -127,7 +127,7 @@ fn slot_is_not_claimed_until_released() {
         assert!((0..3).all(|node| owner(&network, node, slot) == from));
     }
 
-    // The old owner is forgotten with all its data.
+    // The old owner is forgotten and its data lost.
     let (mut network, slot) = cluster_with_migration(11);
     let from = network.id(0);
     network.silent[0] = true;
@@ -137,7 +137,7 @@ fn slot_is_not_claimed_until_released() {
 }
 
 #[test]
-fn released_slot_keeps_owner_until_claimed_in_any_epoch() {
+fn released_slot_keeps_its_owner_until_claimed() {
     for restarts in [false, true] {
         let (mut network, slot) = cluster_with_migration(7);
         let (from, to) = (network.id(0), network.id(1));
@@ -282,7 +282,7 @@ fn admin_can_cancel_unanswered_claim() {
 }
 
 #[test]
-fn third_node_trusts_only_the_claim() {
+fn third_node_updates_slot_owner_only_after_a_claim() {
     let (mut network, slot) = cluster_with_migration(8);
     let (from, to) = (network.id(0), network.id(1));
     network.execute(2, |engine, _, _| engine.set_slot_node(slot, to, SlotKeys::None)).unwrap();

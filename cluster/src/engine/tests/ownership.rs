@@ -47,7 +47,7 @@ fn higher_epoch_claim_wins_and_loser_is_notified() {
 }
 
 #[test]
-fn update_needs_higher_epoch_and_never_applies_to_self() {
+fn update_requires_a_higher_epoch() {
     let mut network = Network::with_cluster(3, 3);
     let (me, peer, other) = (network.id(0), network.id(1), network.id(2));
     let update = |node, epoch| EngineEvent::Received {

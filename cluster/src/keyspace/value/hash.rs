@@ -14,7 +14,10 @@ use shared::limits::{HASH_PACKED_BYTES_MAX, HASH_PACKED_ENTRIES_MAX};
 /// varint per field: its expiry plus one, or 0 for none.
 const WITH_DEADLINES: u8 = 0x81;
 
-const _: () = assert!(size_of::<Hash>() == size_of::<ForwardPacked>(), "the other forms take no room");
+const _: () = assert!(
+    size_of::<Hash>() == size_of::<ForwardPacked>(),
+    "the other encodings must not increase the size"
+);
 
 /// A map of fields to values.
 #[derive(Debug, Clone)]
@@ -35,7 +38,7 @@ enum Repr {
 struct ExpiringHash {
     fields: Dense<Field>,
     deadlines: FieldExpiries,
-    /// The hash's time in the partition's expiry schedule, in Unix milliseconds, or [`NEVER`].
+    /// When the partition next checks the hash for expiry, in Unix milliseconds, or [`NEVER`].
     scheduled: u64,
 }
 
@@ -237,15 +240,15 @@ impl Hash {
         names
     }
 
-    /// Returns the hash's time in the partition's expiry schedule, or [`NEVER`].
+    /// Returns when the partition next checks the hash for expiry, or [`NEVER`].
     #[inline]
     pub(in crate::keyspace) fn scheduled_at(&self) -> u64 {
         if let Repr::Expiring(expiring) = &self.repr { expiring.scheduled } else { NEVER }
     }
 
-    /// Sets [`Hash::scheduled_at`] to the earliest expiry, but no earlier than `not_before`. Returns the old and
-    /// new times if the hash has expiries or just lost its last one, in which case it reverts to the plain
-    /// form.
+    /// Sets [`Hash::scheduled_at`] to the earliest expiry, but no earlier than `not_before`. Returns the old
+    /// and new times if the hash has expiries or just lost its last one, in which case it reverts to the
+    /// plain form.
     #[inline]
     pub(in crate::keyspace) fn reschedule(&mut self, not_before: u64) -> Option<(u64, u64)> {
         let Repr::Expiring(expiring) = &mut self.repr else { return None };

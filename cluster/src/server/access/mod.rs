@@ -1,8 +1,8 @@
 //! Access control: authenticates clients and checks requests against user permissions.
 //!
 //! A session caches its user's permissions and reloads them before a batch if any user has changed.
-//! Unrestricted sessions cache nothing, so the check costs one branch. [`requirements`]: the permissions a request
-//! requires.
+//! Unrestricted sessions cache nothing, so the check costs one branch. [`requirements`]: the permissions a
+//! request requires.
 
 pub mod requirements;
 

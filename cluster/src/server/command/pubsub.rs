@@ -173,8 +173,7 @@ fn psubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 
 fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     subscribe_generic(context, SubscriptionKind::Shard, "ssubscribe", args, reply);
-    // The slot may have moved between the check and the subscription, which would then not have been
-    // canceled.
+    // The slot may have moved between the check and the subscribe, leaving a stale subscription.
     let moved = route::check_slot(
         context.config,
         &context.node.view,

@@ -124,7 +124,8 @@ fn run(
     {
         let name = found.spec.name.to_uppercase();
         return Err(CommandError::owned(format!(
-            "EXECABORT Transaction discarded because {name} cannot run together with commands on keys."
+            "EXECABORT Transaction discarded because {name} cannot be combined with commands that \
+             access keys."
         )));
     }
     let Some(effects) = context.effects.take() else {

@@ -142,7 +142,7 @@ fn with_etag(mut response: Response, digest: &str) -> Response {
 }
 
 fn not_found() -> HttpError {
-    HttpError::new(StatusCode::NOT_FOUND, "There is no such key.")
+    HttpError::new(StatusCode::NOT_FOUND, "Key not found.")
 }
 
 fn precondition_failed() -> HttpError {

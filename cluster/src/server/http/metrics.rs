@@ -67,10 +67,10 @@ fn keys(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     out.gauge("memory_max_bytes", "The maxmemory setting; 0 means no limit.", node.config().maxmemory)?;
     out.gauge("keys", "Keys on this node.", node.keyspace.len() as u64)?;
     out.gauge("expiring_keys", "Keys with an expiration time.", expiring as u64)?;
-    out.counter("hits", "Reads that found their key.", lookups.hits)?;
-    out.counter("misses", "Reads that did not find their key.", lookups.misses)?;
-    out.counter("expired_keys", "Keys removed because they expired.", lookups.expired)?;
-    out.counter("evicted_keys", "Keys removed because of maxmemory.", evicted)
+    out.counter("hits", "Successful key lookups.", lookups.hits)?;
+    out.counter("misses", "Failed key lookups.", lookups.misses)?;
+    out.counter("expired_keys", "Total expired keys.", lookups.expired)?;
+    out.counter("evicted_keys", "Keys evicted due to the maxmemory limit.", evicted)
 }
 
 fn disk(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
@@ -82,7 +82,7 @@ fn disk(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let bytes = status.ranges.iter().map(|range| range.base_bytes + range.log_bytes).sum();
     let failed = status.poisoned.is_some() || node.log.is_damaged();
     out.gauge("log_bytes", "Size of the log and its base files.", bytes)?;
-    out.gauge("log_pending_bytes", "Writes that are only in memory so far.", status.pending_bytes)?;
+    out.gauge("log_pending_bytes", "Writes not yet flushed to disk.", status.pending_bytes)?;
     out.gauge("log_failed", "1 if the log is damaged or cannot be written.", failed.into())
 }
 
@@ -90,16 +90,16 @@ fn requests(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let (stats, [_, refused, ..]) = (&node.stats, node.stats.totals());
     out.gauge("clients", "Connected clients.", node.clients.len() as u64)?;
     out.gauge("clients_max", "The maxclients setting.", node.config().maxclients as u64)?;
-    out.counter("refused_connections", "Connections refused by a limit or by protected mode.", refused)?;
+    out.counter("refused_connections", "Connections rejected due to limits or protected mode.", refused)?;
     let calls = stats.by_command().filter(|command| command.calls > 0);
     let calls = calls.map(|command| (command.name.to_owned(), ConstCounter::new(command.calls)));
-    out.family("commands", "Commands that ran or were forwarded.", "command", calls)?;
+    out.family("commands", "Commands executed or forwarded.", "command", calls)?;
     let errors = stats.errors().into_iter().map(|(code, count)| (code, ConstCounter::new(count)));
     out.family("errors", "Error replies, such as OOM and NOAUTH.", "code", errors)?;
     let help = "Command execution time, excluding waits for the disk or replicas.";
     out.histogram("command_duration_seconds", help, &stats.command_durations)?;
     let forwarded = node.proxy.forwarded.load(Ordering::Relaxed);
-    out.counter("forwarded_requests", "Requests forwarded to the owner of their key.", forwarded)?;
+    out.counter("forwarded_requests", "Requests forwarded to the node that owns the key.", forwarded)?;
 
     let connections = stats.http.connections.load(Ordering::Relaxed) as u64;
     out.gauge("http_connections", "Open HTTP connections.", connections)?;
@@ -113,7 +113,7 @@ fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let replication = &node.replication;
     out.gauge("primary", "1 on a primary, 0 on a replica.", (!replication.is_replica()).into())?;
     if let Some(bus) = &node.bus {
-        out.gauge("cluster_up", "1 while this node sees the cluster as up.", node.view.is_up().into())?;
+        out.gauge("cluster_up", "1 if this node considers the cluster healthy.", node.view.is_up().into())?;
         if let Some((_, copies)) = bus.read(|engine| engine.in_sync_summary()) {
             out.gauge(
                 "in_sync_copies",
@@ -126,7 +126,7 @@ fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
         let link = replication.link.lock().clone();
         let silent_s = time::now_ms().saturating_sub(link.heard_ms.max(node.started_ms)) / 1_000;
         let follows = link.state == LinkState::Connected;
-        out.gauge("primary_link_up", "1 while this replica follows its primary.", follows.into())?;
+        out.gauge("primary_link_up", "1 if the replication link to the primary is up.", follows.into())?;
         return out.gauge(
             "primary_silent_seconds",
             "Time since the last message from the primary.",
@@ -141,7 +141,7 @@ fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     out.gauge("replicas", "Connected replicas.", feeds.len() as u64)?;
     let lags =
         feeds.iter().map(|feed| (feed.address.to_string(), gauge(offset.saturating_sub(feed.offset()))));
-    out.family("replica_lag_bytes", "Bytes of the log that a replica has not confirmed.", "replica", lags)?;
+    out.family("replica_lag_bytes", "Log bytes not yet acknowledged by a replica.", "replica", lags)?;
     let silences = feeds.iter().map(|feed| (feed.address.to_string(), gauge(feed.lag_s())));
     out.family("replica_silent_seconds", "Time since the last message from a replica.", "replica", silences)
 }

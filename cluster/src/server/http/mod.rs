@@ -78,7 +78,7 @@ pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketA
     let stalled = async { while time::timeout(2 * REQUEST_TIMEOUT, requested.notified()).await.is_ok() {} };
     tokio::select! {
         biased;
-        ended = served => tracing::trace!(?ended, "an HTTP connection ended"),
+        ended = served => tracing::trace!(?ended, "HTTP connection closed"),
         () = stalled => tracing::debug!(%peer, "closing an HTTP client that is not reading its response"),
     }
 }

@@ -51,7 +51,7 @@ async fn cpu(exchange: &RequestContext) -> Result<Vec<u8>> {
     let profiler =
         match ProfilerGuardBuilder::default().frequency(SAMPLES_PER_S).blocklist(&NOT_UNWOUND).build() {
             Err(pprof::Error::Running) => {
-                return Err(HttpError::new(StatusCode::CONFLICT, "Another profile is running."));
+                return Err(HttpError::new(StatusCode::CONFLICT, "Profiling is already in progress."));
             }
             profiler => profiler.map_err(profiling_error)?,
         };
@@ -70,5 +70,5 @@ fn heap() -> Result<Vec<u8>> {
 }
 
 fn profiling_error(error: impl Display) -> HttpError {
-    HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("The profile could not be taken: {error}."))
+    HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("Profiling failed: {error}."))
 }

@@ -56,7 +56,7 @@ pub(super) async fn handle(exchange: &RequestContext, body: Incoming) -> Result 
         ("/join", _) if may_write => join(exchange).await,
         ("/livez" | "/healthz" | "/metrics" | "/get", _) => Err(method_not_allowed("GET, HEAD")),
         ("/set" | "/join" | "/invalidations", _) => Err(method_not_allowed("POST")),
-        _ => Err(HttpError::new(StatusCode::NOT_FOUND, "There is no such path. Keys are at /keys/KEY.")),
+        _ => Err(HttpError::new(StatusCode::NOT_FOUND, "Path not found. Use /keys/KEY to access keys.")),
     }
 }
 
@@ -97,13 +97,13 @@ async fn join(exchange: &RequestContext) -> Result {
         address.rsplit_once(':').ok_or_else(|| HttpError::bad_request("The address must be IP:PORT."))?;
     let host = host.trim_matches(['[', ']']);
     exchange.run(&query, &[b"CLUSTER", b"MEET", host.as_bytes(), port.as_bytes()]).await?;
-    Ok(response(StatusCode::ACCEPTED, TEXT, "Handshake started. CLUSTER NODES shows the result.\n"))
+    Ok(response(StatusCode::ACCEPTED, TEXT, "Handshake started. Run CLUSTER NODES to check the result.\n"))
 }
 
 /// `/healthz`. Unauthenticated, so it reveals no details.
 fn health(node: &Node) -> Result {
     let trouble = match () {
-        () if node.replication.is_partial() => "The node is still receiving its data.",
+        () if node.replication.is_partial() => "The node is still syncing.",
         () if node.log.check().is_err() => "The log cannot be written.",
         () if node.log.is_damaged() => "A log file is damaged.",
         () if !node.view.is_up() => "The cluster is down.",
@@ -124,5 +124,5 @@ async fn scrape(node: &Arc<Node>) -> Result {
 
 #[cfg(not(feature = "profiling"))]
 async fn profile(_: &RequestContext, _: &str) -> Result {
-    Err(HttpError::new(StatusCode::NOT_IMPLEMENTED, "This node was built without the feature 'profiling'."))
+    Err(HttpError::new(StatusCode::NOT_IMPLEMENTED, "This node was built without the 'profiling' feature."))
 }

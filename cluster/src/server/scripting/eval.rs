@@ -28,7 +28,8 @@ pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     let found = table::find(args.at(0)).ok_or(CommandError::Syntax)?;
     let (node, config, spec) = (context.node, context.config, found.spec);
     let has_room = spec.has(flag::READ) || context.evict_if_needed();
-    let effects = context.effects.take().ok_or(CommandError::text("ERR A script cannot run here"))?;
+    let effects =
+        context.effects.take().ok_or(CommandError::text("ERR Scripts are not allowed in this context"))?;
     let is_alone = context.session.slow_script.is_some();
     let route = match declared_slot(context, spec, &args) {
         Some(slot) if !is_alone => Route::Slot(slot),

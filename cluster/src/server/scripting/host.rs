@@ -60,8 +60,7 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
                 reply.error(&error);
             }
         }
-        // Worker tasks must not block on these locks. On a replica, they are all that holds off the primary's
-        // writes.
+        // Worker tasks must not block on these locks. On a replica, only they keep out the primary's writes.
         if self.is_alone && !self.timer.has_written() && !node.replication.is_replica() {
             self.running.release();
         }
@@ -158,8 +157,8 @@ impl ScriptHost<'_, '_, '_> {
                 if self.running.only_slot().is_some() || config.cluster_proxy || session.always_forwards =>
             {
                 return Err(CommandError::owned(format!(
-                    "ERR '{}' covers all keys of a node. In a cluster, only a script without keys may call it, and not \
-                     with cluster-proxy",
+                    "ERR '{}' operates on all keys of a node. In cluster mode, it is only allowed \
+                     in scripts that declare no keys, with cluster-proxy disabled",
                     spec.name
                 )));
             }

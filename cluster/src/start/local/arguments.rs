@@ -56,7 +56,7 @@ impl LocalArgs {
             }
         }
         let last = port.checked_add(nodes).filter(|_| nodes > 0 && usize::from(nodes) <= CLUSTER_NODES_MAX);
-        let last = last.ok_or_else(|| format!("--nodes must be 1 to {CLUSTER_NODES_MAX}"))?;
+        let last = last.ok_or_else(|| format!("--nodes must be between 1 and {CLUSTER_NODES_MAX}"))?;
         let nodes = usize::from(nodes);
         let primaries = if nodes < NODES_WITH_REPLICAS { nodes } else { nodes.div_ceil(2) };
         let settings: Vec<RawSettings> = (port..last)
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn with_six_or_more_nodes_half_are_replicas_with_logs() {
+    fn half_of_the_nodes_are_replicas_in_clusters_of_six_or_more() {
         let arguments = parse_line("--nodes 6").unwrap();
         assert_eq!((arguments.primaries, arguments.settings.len()), (3, 6));
         assert!(arguments.settings.iter().all(|settings| settings.get("appendonly") == Some("yes")));
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn rejects_invalid_arguments() {
         for (line, why) in [
-            ("--nodes 0", "--nodes must be 1 to 1000"),
+            ("--nodes 0", "--nodes must be between 1 and 1000"),
             ("--nodes many", "--nodes requires a number, not 'many'"),
             (
                 "--nodes 6 --appendonly no",

@@ -42,7 +42,7 @@ pub async fn form(nodes: &[RunningNode], primaries: usize) {
             tracing::error!(why, "a node did not become a replica");
         }
     }
-    tracing::info!(nodes = buses.len(), primaries, "The cluster is formed: all slots are served");
+    tracing::info!(nodes = buses.len(), primaries, "Cluster created: all slots are covered");
 }
 
 /// Makes a new node a replica. A node that owns slots or already has a primary is an existing member and is
@@ -62,7 +62,7 @@ fn replicate(node: &Node, primary: NodeId) -> Result<(), String> {
     Ok(())
 }
 
-/// Distributes slots that are unassigned on every node evenly.
+/// Evenly distributes slots that no node sees as assigned.
 fn assign_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
     let free = buses.iter().map(|bus| bus.read(|engine| engine.topology().unassigned()));
     let free = free.reduce(|a, b| a.iter().filter(|&slot| b.contains(slot)).collect()).unwrap_or_default();
@@ -76,7 +76,7 @@ fn assign_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
             let epoch = i64::try_from(index).unwrap_or_default() + 1;
             let added = engine.add_slots(&share).and_then(|()| engine.set_config_epoch(epoch));
             if let Err(error) = added {
-                tracing::debug!(%error, "cluster setup step was already done");
+                tracing::debug!(%error, "skipping a completed cluster setup step");
             }
         })?;
     }

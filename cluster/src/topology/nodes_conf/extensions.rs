@@ -117,10 +117,10 @@ pub fn parse_transfer(words: &[&str]) -> Result<(TransferId, Transfer), &'static
     let transfer = Transfer {
         side: side.ok_or("a transfer state must be giving, taking, claiming or taken")?,
         epoch: parse_epoch(epoch)?,
-        shard: shard.parse().map_err(|_| "a shard's name must be 40 hexadecimal digits")?,
+        shard: shard.parse().map_err(|_| "a shard ID must be 40 hexadecimal digits")?,
         slots: parse_slots(slots)?,
     };
-    Ok((id.parse().map_err(|_| "a transfer's name must be 40 hexadecimal digits")?, transfer))
+    Ok((id.parse().map_err(|_| "a transfer ID must be 40 hexadecimal digits")?, transfer))
 }
 
 /// Parses the tokens after `shard`.
@@ -137,13 +137,13 @@ pub(super) fn parse_shard(words: &[&str]) -> Result<(ShardId, Shard), &'static s
         ["inSync", term, version, copies] => Some(parse_in_sync_set(parse_epoch(term)?, version, copies)?),
         _ => return Err("unknown shard fields"),
     };
-    let id = id.parse().map_err(|_| "a shard's name must be 40 hexadecimal digits")?;
+    let id = id.parse().map_err(|_| "a shard ID must be 40 hexadecimal digits")?;
     Ok((id, Shard { term: parse_epoch(term)?, votes, recorded }))
 }
 
 fn parse_vote(word: &str) -> Result<(NodeId, Epoch), &'static str> {
     let (candidate, epoch) = word.split_once(':').ok_or("a vote must be node:epoch")?;
-    Ok((candidate.parse().map_err(|_| "a node's name must be 40 hexadecimal digits")?, parse_epoch(epoch)?))
+    Ok((candidate.parse().map_err(|_| "a node ID must be 40 hexadecimal digits")?, parse_epoch(epoch)?))
 }
 
 /// Parses the tokens after `office`.
@@ -154,7 +154,7 @@ pub(super) fn parse_primary_state(words: &[&str]) -> Result<PrimaryState, &'stat
     let term = parse_epoch(term)?;
     let store = match *store {
         "-" => None,
-        store => Some(store.parse().map_err(|_| "a store's name must be 40 hexadecimal digits")?),
+        store => Some(store.parse().map_err(|_| "a store ID must be 40 hexadecimal digits")?),
     };
     let committed = parse_in_sync_set(term, version, copies)?;
     let mut state =
@@ -191,7 +191,7 @@ fn parse_list(words: &str) -> Result<BTreeSet<CopyId>, &'static str> {
     }
     let copies: Result<BTreeSet<CopyId>, _> = words.split(',').map(CopyId::from_str).collect();
     let copies = copies.map_err(|_| "a copy must be node:store")?;
-    if copies.len() > COPIES_LISTED_MAX { Err("more copies than a shard can have") } else { Ok(copies) }
+    if copies.len() > COPIES_LISTED_MAX { Err("too many copies in a shard") } else { Ok(copies) }
 }
 
 /// Maximum number of copies in a list. The votes for one primary can name more copies than fit in a single

@@ -114,7 +114,7 @@ impl Journal {
         match *synced {
             SyncState::UpTo(before) if before >= text => return Ok(()),
             SyncState::UpTo(_) => {}
-            SyncState::Failed => return Err(io::Error::other("an earlier fsync has failed")),
+            SyncState::Failed => return Err(io::Error::other("a previous fsync failed")),
         }
         let result = self.file.sync_data();
         *synced = if result.is_ok() { SyncState::UpTo(text) } else { SyncState::Failed };
@@ -181,7 +181,7 @@ impl NodesConf {
                 // The next journal reuses this one's space.
                 Ok(false) => self.end = Some(end),
                 // Never append to a journal after a failed fsync. The next one gets a new file.
-                Err(error) => tracing::warn!(%error, "cannot write the journal of nodes.conf"),
+                Err(error) => tracing::warn!(%error, "cannot write the nodes.conf journal"),
             }
         }
         self.checkpoint(text)
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn loads_last_save_and_missing_file_is_none() {
+    fn loads_the_most_recently_saved_config() {
         let folder = TestDir::new("saved");
         assert!(load(&folder.file()).unwrap().is_none());
         let mut conf = NodesConf::new(folder.file());
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn write_survives_process_crash_and_sync_survives_machine_crash() {
+    fn saved_config_survives_crashes() {
         let folder = TestDir::new("unsynced");
         let mut conf = NodesConf::new(folder.file());
         conf.save(&text(100)).unwrap();

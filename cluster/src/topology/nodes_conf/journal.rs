@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_record_before_intact_one_is_corruption() {
+    fn gap_between_records_is_reported_as_corruption() {
         let mut bytes = journal(&["one".into(), "two".into(), "three".into()]);
         bytes[SECTOR_BYTES..2 * SECTOR_BYTES].fill(0);
         assert_eq!(last(&bytes, BASE_NUMBER), Err(CorruptRecord(SECTOR_BYTES)));
@@ -167,7 +167,7 @@ mod tests {
         }
 
         #[test]
-        fn bit_flip_before_last_record_is_corruption(
+        fn bit_flip_before_last_record_is_reported_as_corruption(
             texts in texts(2),
             place in any::<prop::sample::Index>(),
             bit in 0..8_u8,

@@ -96,7 +96,7 @@ pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
 
 fn assemble(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfError> {
     if nodes.len() > CLUSTER_NODES_MAX {
-        return Err(ParseNodesConfError::Whole("more nodes than a cluster can have"));
+        return Err(ParseNodesConfError::Whole("too many nodes in the cluster"));
     }
     let mut mine = nodes.iter().filter(|n| n.myself);
     let (Some(me), None) = (mine.next(), mine.next()) else {
@@ -130,7 +130,7 @@ fn assemble(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfError> {
     let is_mine = |slot: &Slot| topology.me().slots().contains(*slot);
     if !topology.moves.migrating.keys().all(is_mine) || topology.moves.importing.keys().any(is_mine) {
         return Err(ParseNodesConfError::Whole(
-            "a migrating slot is not owned by this node, or an importing slot already is",
+            "a migrating slot is not owned by this node, or an importing slot is already owned by it",
         ));
     }
     Ok(topology)
@@ -159,13 +159,13 @@ fn parse_node(words: &[&str]) -> Result<ParsedNode, &'static str> {
     let [id, address, flags, primary, _ping, _pong, epoch, _link, slots @ ..] = words else {
         return Err("a node line must have at least eight fields");
     };
-    let id: NodeId = id.parse().map_err(|_| "a node's name must be 40 hexadecimal digits")?;
+    let id: NodeId = id.parse().map_err(|_| "a node ID must be 40 hexadecimal digits")?;
     let (address, hostname, shard) = parse_address(address)?;
     let mut member = Member::new(id, Some(address), JoinStage::Joined);
     member.hostname = hostname;
     member.primary = match *primary {
         "-" => None,
-        primary => Some(primary.parse().map_err(|_| "a primary's name must be 40 hexadecimal digits")?),
+        primary => Some(primary.parse().map_err(|_| "a primary ID must be 40 hexadecimal digits")?),
     };
     // Files without shard ids come from Redis 7.0 or older.
     member.shard = shard.unwrap_or(ShardId(member.primary.unwrap_or(id)));
@@ -201,15 +201,14 @@ fn parse_node(words: &[&str]) -> Result<ParsedNode, &'static str> {
 /// Parses `ip:port@bus-port`, then optionally `,hostname`, `,shard-id=ID` and `,tls-port=PORT`. The IP is
 /// empty if it is unknown.
 fn parse_address(word: &str) -> Result<(Address, Hostname, Option<ShardId>), &'static str> {
-    const WHAT: &str = "not an address of the form ip:port@bus-port";
+    const WHAT: &str = "invalid address: expected ip:port@bus-port";
     let mut parts = word.split(',');
     let word = parts.next().unwrap_or_default();
     let hostname = parts.clone().next().filter(|part| !part.contains('=')).unwrap_or_default();
-    let hostname = hostname.parse().map_err(|_| "not a hostname")?;
+    let hostname = hostname.parse().map_err(|_| "invalid hostname")?;
     let field = |name: &str| parts.clone().find_map(|part| part.strip_prefix(name));
     let (shard, tls_port) = (field("shard-id="), field("tls-port=").unwrap_or("0"));
-    let shard =
-        shard.map(str::parse).transpose().map_err(|_| "a shard's name must be 40 hexadecimal digits")?;
+    let shard = shard.map(str::parse).transpose().map_err(|_| "a shard ID must be 40 hexadecimal digits")?;
     let (client, bus_port) = word.split_once('@').ok_or(WHAT)?;
     let (ip, client_port) = client.rsplit_once(':').ok_or(WHAT)?;
     let ip = if ip.is_empty() { None } else { Some(ip.parse().map_err(|_| WHAT)?) };
@@ -220,7 +219,7 @@ fn parse_address(word: &str) -> Result<(Address, Hostname, Option<ShardId>), &'s
 }
 
 fn parse_slots(words: &[&str]) -> Result<SlotSet, &'static str> {
-    let number = |word: &str| word.parse().ok().and_then(Slot::new).ok_or("not a slot");
+    let number = |word: &str| word.parse().ok().and_then(Slot::new).ok_or("invalid slot");
     let mut slots = SlotSet::new();
     for word in words {
         let (first, last) = word.split_once('-').unwrap_or((word, word));
@@ -345,14 +344,17 @@ vars currentEpoch 3 lastVoteEpoch 0
     fn corruption_is_rejected_with_line_number() {
         let broken = |from: &str, to: &str| parse(&OF_REDIS.replacen(from, to, 1)).unwrap_err().to_string();
         assert_eq!(broken("myself,", ""), "exactly one node must be flagged myself");
-        assert_eq!(broken("0-5460", "0-16384"), "line 1: not a slot");
+        assert_eq!(broken("0-5460", "0-16384"), "line 1: invalid slot");
         assert_eq!(
             broken("10923-", "[10923->-"),
             "line 2: only the node flagged myself can list migrating slots"
         );
         let what = "line 1: a migrating slot must be [slot->-node], [slot->>-node] or [slot-<-node]";
         let stray = broken("0-5460", "0-5460 [9000->-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]");
-        assert_eq!(stray, "a migrating slot is not owned by this node, or an importing slot already is");
+        assert_eq!(
+            stray,
+            "a migrating slot is not owned by this node, or an importing slot is already owned by it"
+        );
         for bad in ["[7]", "[7->-x]", "[16384-<-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]", "[7->-"] {
             assert_eq!(broken("0-5460", &format!("0-5460 {bad}")), what);
         }
@@ -365,7 +367,7 @@ vars currentEpoch 3 lastVoteEpoch 0
         assert_eq!(broken("currentEpoch 3", "currentEpoch -3"), "line 4: invalid epoch");
         assert_eq!(
             broken("127.0.0.1:41003", "localhost:41003"),
-            "line 2: not an address of the form ip:port@bus-port"
+            "line 2: invalid address: expected ip:port@bus-port"
         );
         assert_eq!(parse("").unwrap_err(), ParseNodesConfError::Whole("missing vars line"));
     }

@@ -134,7 +134,7 @@ fn lfu_evicts_least_frequently_used_keys() {
 }
 
 #[test]
-fn sieve_keeps_read_keys_through_long_scan_even_in_one_slot() {
+fn sieve_keeps_hot_keys_during_a_long_scan() {
     let server = start("allkeys-sieve");
     let mut client = server.connect();
     for name in ["used", "{used}"] {
@@ -151,7 +151,7 @@ fn sieve_keeps_read_keys_through_long_scan_even_in_one_slot() {
 }
 
 #[test]
-fn volatile_ttl_evicts_soonest_expiry() {
+fn volatile_ttl_evicts_keys_closest_to_expiring() {
     let server = start("volatile-ttl");
     let mut client = server.connect();
     fill(&mut client, "far", KEPT, &["EX", "100000"]);
@@ -179,7 +179,7 @@ fn volatile_ttl_compares_keys_across_sparse_partitions() {
 }
 
 #[test]
-fn eviction_is_logged_and_lowered_limit_applies_immediately() {
+fn lowering_maxmemory_evicts_keys_immediately() {
     let options = ["--appendonly", "yes", "--maxmemory-policy", "allkeys-random"];
     let mut server = TestServer::start(&options);
     let mut client = server.connect();

@@ -15,7 +15,7 @@ fn wait_for_size(client: &mut RawClient, size: usize) {
 }
 
 #[test]
-fn key_is_reclaimed_however_its_expiry_was_set() {
+fn expired_key_is_reclaimed_regardless_of_how_ttl_was_set() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     let made_with_it = ["SET a v PX 50", "PSETEX b 50 v", "SET c v PX 50", "SET d v EX 1", "SETEX e 1 v"];
@@ -86,7 +86,7 @@ fn expired_key_is_never_returned_even_before_reclaim() {
 }
 
 #[test]
-fn equal_expiry_is_neither_greater_nor_less() {
+fn gt_and_lt_reject_an_equal_expiry() {
     assert_matches_redis(
         &[],
         "a SET k v
@@ -105,7 +105,7 @@ fn equal_expiry_is_neither_greater_nor_less() {
 }
 
 #[test]
-fn debug_disables_active_expiry_and_sleeps_after_transaction() {
+fn debug_can_disable_active_expiry() {
     let server = TestServer::start(&["--enable-debug-command", "yes"]);
     let mut client = server.connect();
     for line in ["DEBUG SET-ACTIVE-EXPIRE 0", "MULTI", "SET a v PX 1", "SET b v PX 1", "DEBUG SLEEP 0.3"] {

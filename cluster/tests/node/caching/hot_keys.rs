@@ -3,7 +3,7 @@
 use crate::support::server::TestServer;
 
 #[test]
-fn counts_reads_writes_and_misses_even_in_transaction() {
+fn counts_every_kind_of_key_access() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     assert!(client.cmd("HOTKEYS LIST").starts_with("-ERR hot key tracking is disabled"));

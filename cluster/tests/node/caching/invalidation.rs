@@ -29,7 +29,7 @@ fn wait_for_status(client: &mut RawClient, id: &str, text: &str) -> String {
 }
 
 #[test]
-fn only_matching_keys_are_deleted_and_stay_deleted_after_kill() {
+fn deletes_only_matching_keys() {
     let (mut server, http) = Http::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
     // The hash-tagged keys take many steps within one slot.
@@ -93,7 +93,7 @@ fn invalidates_every_key_in_migrating_slot() {
 }
 
 #[test]
-fn cursor_from_another_process_restarts_slot() {
+fn cursor_from_another_process_restarts_the_slot_scan() {
     let servers = [TestServer::start(&[]), TestServer::start(&[])];
     let [mut first, mut second] = servers.each_ref().map(TestServer::connect);
     fill(&mut first, "{t}", 100);

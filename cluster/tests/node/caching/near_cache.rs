@@ -33,7 +33,7 @@ async fn warm(cache: &NearCache, key: &str) {
 }
 
 #[test]
-fn serves_from_memory_and_is_never_stale_after_sync() {
+fn cached_values_are_never_stale_after_sync() {
     let (folder, ours) = (TestDir::new("near"), TestServer::start(&["--io-threads", "2"]));
     let redis = TestNode::redis(folder.path(), &[]);
     for node in [&ours.node, &redis] {
@@ -57,7 +57,7 @@ fn serves_from_memory_and_is_never_stale_after_sync() {
 }
 
 #[test]
-fn serves_nothing_from_unresponsive_or_disconnected_node() {
+fn cache_is_bypassed_when_node_is_unreachable() {
     let server = TestServer::start(&[]);
     run(&server.node.url(), async |client, cache| {
         set(&client, "k", "old").await;

@@ -53,7 +53,7 @@ fn pushes_match_redis() {
 }
 
 #[test]
-fn expiry_eviction_and_own_writes_invalidate() {
+fn expired_evicted_and_modified_keys_are_invalidated() {
     let server = TestServer::start(&["--maxmemory-policy", "allkeys-random"]);
     let (mut client, mut other) = (tracking_client(server.node.port()), server.connect());
     assert_eq!(server.number("clients", "tracking_clients"), 1);
@@ -194,7 +194,7 @@ fn reset_disables_tracking() {
 }
 
 #[test]
-fn losing_slot_invalidates_its_keys_and_reads_are_not_forwarded() {
+fn losing_a_slot_invalidates_its_keys() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let key = tag_at(&cluster, 0);
     let mut client = tracking_client(cluster.node(0).port());

@@ -30,7 +30,7 @@ fn my_id(cluster: &Cluster, node: usize) -> String {
 }
 
 #[test]
-fn clone_of_primary_serves_nothing_and_changes_nothing() {
+fn cloned_primary_does_not_affect_the_cluster() {
     let mut cluster = Cluster::ours(3, 1);
     let id = my_id(&cluster, 0);
     let key = (0..).map(|n| format!("key{n}")).find(|key| Slot::for_key(key.as_bytes()).index() < 5_000);
@@ -54,12 +54,12 @@ fn clone_of_primary_serves_nothing_and_changes_nothing() {
 }
 
 #[test]
-fn clone_of_replica_does_not_count_as_copy() {
+fn cloned_replica_does_not_count_toward_quorum() {
     let mut cluster = Cluster::ours(3, 1);
     let id = my_id(&cluster, 3);
     let before: Vec<_> = (0..3).map(|at| line(&cluster, at, &id)).collect();
     let duplicate = cluster.add_copy(3);
-    wait::until("its link is refused", || log_contains(&cluster, duplicate, "another node has this id"));
+    wait::until("its link is refused", || log_contains(&cluster, duplicate, "already used by another node"));
     let link = |node: usize| {
         let info = cluster.node(node).wire().call(&["INFO", "replication"]);
         info.as_str().is_some_and(|info| info.contains("master_link_status:up"))

@@ -81,7 +81,7 @@ fn replica_replaces_killed_primary_without_losing_saved_writes() {
 }
 
 #[test]
-fn resumed_primary_acks_no_write_until_it_reaches_majority() {
+fn resumed_primary_needs_a_majority_to_acknowledge_writes() {
     let cluster = synced_cluster();
     let key = key_at(&cluster, 1);
     let mut client = raw(cluster.node(1));
@@ -191,7 +191,7 @@ fn acked_or_saved_writes_survive_failover_of_paused_primary() {
 }
 
 #[test]
-fn stalled_replica_delays_no_reply_and_catches_up_later() {
+fn stalled_replica_does_not_delay_replies() {
     let cluster = synced_cluster();
     let key = key_at(&cluster, 0);
     let mut client = raw(cluster.node(0));
@@ -279,7 +279,7 @@ fn primary_hands_over_before_shutdown() {
 }
 
 #[test]
-fn client_consistency_sets_copies_required_before_reply() {
+fn consistency_level_controls_how_many_replicas_must_ack() {
     let cluster = long_timeout_cluster();
     let key = key_at(&cluster, 0);
     let mut client = raw(cluster.node(0));
@@ -400,7 +400,7 @@ fn quorum_write_takes_one_round_trip_to_replica() {
 }
 
 #[test]
-fn write_acked_at_all_reaches_even_out_of_sync_replica() {
+fn consistency_all_waits_for_out_of_sync_replica() {
     let cluster = Cluster::ours(3, 2);
     let in_sync = |copies: &str| replication_field(cluster.node(0), "in_sync_copies:") == copies;
     wait::until("all three are in sync", || in_sync("3"));

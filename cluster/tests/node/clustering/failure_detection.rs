@@ -10,7 +10,7 @@ fn reply_text(cluster: &Cluster, node: usize, words: &[&str]) -> String {
 }
 
 #[test]
-fn killed_node_is_failed_by_majority_and_recovers_on_restart() {
+fn killed_node_is_marked_as_failed_until_it_restarts() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let id = cluster.node(2).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
     cluster.node_mut(2).kill();
@@ -37,7 +37,7 @@ fn killed_node_is_failed_by_majority_and_recovers_on_restart() {
 }
 
 #[test]
-fn node_paused_past_timeout_stops_writes_and_recovers() {
+fn node_rejects_writes_after_being_paused_past_the_timeout() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     cluster.node(1).process().unwrap().pause();
     let mut wire = cluster.node(0).wire();

@@ -33,8 +33,8 @@ fn cluster() -> Cluster {
     cluster
 }
 
-/// The same with a longer node timeout. With the default, a replica that keeps a client waiting leaves the
-/// in-sync set after half a second and cannot take over.
+/// A cluster with a longer node timeout. By default, a replica that keeps a client waiting leaves the in-sync
+/// set after half a second and cannot take over.
 pub(crate) fn long_timeout_cluster() -> Cluster {
     let options = ["--appendonly", "yes", "--cluster-node-timeout", "3000"];
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
@@ -117,7 +117,7 @@ fn primary_with_full_disk_hands_over_without_losing_saved_writes() {
     for number in 0..saved {
         wait::until("it serves", || client.cmd(&format!("STRLEN {{{tag}}}:{number}")) == ":1000");
     }
-    // The disk has room again, and a new process trusts it.
+    // Space is available again; a restart clears the error.
     cluster.node_mut(0).kill();
     cluster.node_mut(0).start();
     wait::until("the old primary follows", || replication_field(cluster.node(0), "role:") == "slave");
@@ -125,7 +125,7 @@ fn primary_with_full_disk_hands_over_without_losing_saved_writes() {
 }
 
 #[test]
-fn orphaned_primary_gets_replica_from_shard_with_two() {
+fn spare_replica_migrates_to_orphaned_primary() {
     let mut cluster = cluster();
     let replica = cluster.add_unjoined_node(ServerBinary::Ours);
     let first = cluster.node(0).port();
@@ -190,7 +190,7 @@ fn takeover_promotes_replica_without_majority() {
 }
 
 #[test]
-fn replica_offline_under_load_catches_up_without_full_sync() {
+fn reconnected_replica_catches_up_without_full_sync() {
     const AWAY: Duration = Duration::from_secs(5);
     const BETWEEN_WRITES: Duration = Duration::from_millis(1);
     let mut cluster = cluster();
@@ -229,7 +229,7 @@ fn replica_offline_under_load_catches_up_without_full_sync() {
 }
 
 #[test]
-fn stalled_replica_recovers_writes_acked_at_one_from_its_sockets() {
+fn stalled_replica_recovers_writes_from_its_socket_buffers() {
     // Number of packets guaranteed to fit in a stopped process's socket.
     const WRITES: usize = 20;
     // Same duration as in the lost-writes measurement: long enough for the replica to notice it was stopped,
@@ -256,7 +256,7 @@ fn stalled_replica_recovers_writes_acked_at_one_from_its_sockets() {
 }
 
 #[test]
-fn quorum_or_saved_writes_survive_replica_stall_and_primary_kill() {
+fn quorum_writes_survive_failover_to_a_stalled_replica() {
     const STALL: Duration = Duration::from_millis(500);
     let mut cluster = long_timeout_cluster();
     let tag = tag(&cluster);

@@ -130,7 +130,7 @@ fn restarted_node_sends_and_receives_messages_immediately() {
 }
 
 #[test]
-fn frozen_node_delays_only_briefly_and_sends_again_on_resume() {
+fn frozen_node_delays_subscriptions_only_briefly() {
     let cluster = three_nodes();
     cluster.node(2).process().unwrap().pause();
     let mut listener = cluster.node(0).wire();

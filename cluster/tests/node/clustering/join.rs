@@ -4,14 +4,14 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Cluster, TestNode, wait};
 
 #[test]
-fn new_node_takes_its_share_and_no_other_keys_move() {
+fn joining_moves_only_the_keys_assigned_to_the_new_node() {
     let cluster = Cluster::ours(2, 0);
     let keys = |node: &TestNode| {
         let keys = node.wire().call(&["KEYS", "*"]);
         keys.elements().unwrap().iter().map(|key| key.as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
     for mut wire in cluster.nodes().iter().map(TestNode::wire) {
-        // The node rejects the other node's keys.
+        // Each node rejects keys it does not own.
         (0..600).for_each(|number| drop(wire.call(&["SET", &format!("key:{number}"), "x"])));
     }
     let before: Vec<_> = cluster.nodes().iter().map(keys).collect();
@@ -20,7 +20,7 @@ fn new_node_takes_its_share_and_no_other_keys_move() {
     cluster.node(0).wire().call(&["ACL", "SETUSER", "ana", "on", ">secret", "+get", "(+fcall ~a:*)"]);
     let seed = format!("localhost:{}", cluster.node(0).port());
     let new = TestNode::start_in(ServerBinary::Ours, cluster.dir().path(), &["--join", &seed]);
-    wait::until("it has joined", || new.process().unwrap().log().contains("has its share of the slots"));
+    wait::until("it has joined", || new.process().unwrap().log().contains("finished rebalancing slots"));
     let mut ana = new.wire();
     assert!(ana.call(&["AUTH", "ana", "secret"]).is_ok());
     assert_eq!(ana.call(&["FCALL", "one", "0"]).as_int(), Some(1));

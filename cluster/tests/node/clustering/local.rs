@@ -32,7 +32,7 @@ fn forms_cluster_and_recovers_all_keys_after_sigkill() {
     let port = ports::consecutive_free_ports(3);
     let mut process = start(&folder, port);
     let before = ids(port);
-    wait::until("it says that the cluster is formed", || process.log().contains("The cluster is formed"));
+    wait::until("it says that the cluster is formed", || process.log().contains("Cluster created"));
     assert_eq!(process.log().matches("Ready to accept connections").count(), 3);
     let keys = ["a", "b", "c", "d", "e", "f"];
     // Nodes that do not own the slot reply with MOVED.
@@ -57,7 +57,7 @@ fn forms_cluster_and_recovers_all_keys_after_sigkill() {
 }
 
 #[test]
-fn six_nodes_form_three_replicated_shards_even_after_sigkill() {
+fn six_nodes_form_three_replicated_shards() {
     let folder = TestDir::new("local-six");
     let port = ports::consecutive_free_ports(6);
     let start = || {

@@ -25,7 +25,7 @@ fn error(value: &Value) -> &str {
 }
 
 #[test]
-fn publish_on_any_node_reaches_subscribers_on_all() {
+fn published_message_reaches_subscribers_on_all_nodes() {
     let cluster = three_nodes();
     let mut listeners: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
     for listener in &mut listeners {
@@ -58,7 +58,7 @@ fn messages_from_one_publisher_arrive_in_order_across_nodes() {
 }
 
 #[test]
-fn large_message_crosses_bus_and_oversized_one_is_rejected() {
+fn bus_delivers_messages_up_to_the_size_limit() {
     let cluster = three_nodes();
     let mut listener = cluster.node(2).wire();
     listener.call(&["SUBSCRIBE", "c"]);
@@ -139,7 +139,7 @@ fn pubsub_reports_local_subscribers() {
 }
 
 #[test]
-fn stalled_subscriber_is_disconnected_and_others_miss_nothing() {
+fn stalled_subscriber_is_disconnected_without_affecting_others() {
     let cluster = Cluster::with_options(
         ServerBinary::Ours,
         3,

@@ -111,7 +111,7 @@ fn isolated_primary_stops_and_majority_keeps_serving() {
 }
 
 #[test]
-fn primary_that_can_only_receive_stops_and_is_replaced() {
+fn primary_that_cannot_send_is_replaced() {
     isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let [old, new] = [&spread.nodes[0], &spread.nodes[3]];
@@ -135,7 +135,7 @@ fn primary_that_can_only_receive_stops_and_is_replaced() {
 }
 
 #[test]
-fn primary_replica_partition_causes_no_election_or_data_loss() {
+fn partition_between_primary_and_replica_does_not_cause_failover() {
     isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let old = &spread.nodes[0];

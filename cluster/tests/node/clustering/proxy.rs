@@ -196,7 +196,7 @@ fn rejected_request_blocks_its_slot_until_acknowledged() {
     assert_eq!(node.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {id}")), "+OK");
     assert!(link.cmd(&format!("SET {here} 1")).starts_with("-ASK "));
     assert_eq!(node.cmd(&format!("CLUSTER SETSLOT {slot} STABLE")), "+OK");
-    assert!(link.cmd(&format!("SET {here} 2")).starts_with("-TRYAGAIN An earlier request"));
+    assert!(link.cmd(&format!("SET {here} 2")).starts_with("-TRYAGAIN Rejected because an earlier"));
     assert!(link.cmd(&format!("SET {there} 2")).starts_with("-MOVED "));
     assert_eq!(link.cmd("CLIENT PROXY RESUME"), "+OK");
     assert_eq!(link.cmd(&format!("SET {here} 3")), "+OK");
@@ -315,7 +315,7 @@ fn wait_and_waitaof_query_owners_of_written_keys() {
 }
 
 #[test]
-fn restarted_owner_is_not_trusted_about_earlier_writes() {
+fn restarted_owner_cannot_confirm_earlier_writes() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tag = tag_at(&cluster, 1);
     let mut client = raw(cluster.node(0));
@@ -468,7 +468,7 @@ fn keyspace_commands_are_rejected_unless_cluster_wide() {
     let mut client = raw(cluster.node(0));
     client.cmd(&format!("MSET {} 1 {} 1", tag_at(&cluster, 0), tag_at(&cluster, 1)));
     for line in lines {
-        assert!(client.cmd(line).contains("would cover only this node"), "{line}");
+        assert!(client.cmd(line).contains("would apply only to this node"), "{line}");
         client.cmd("MULTI");
         assert!(client.cmd(line).starts_with("-ERR cluster-proxy: "), "{line}");
         assert!(client.cmd("EXEC").starts_with("-EXECABORT"), "{line}");

@@ -124,7 +124,7 @@ fn move_slot(cluster: &Cluster, slot: Slot, from: usize, to: usize) {
 }
 
 #[test]
-fn slot_migration_under_load_causes_no_errors_reordering_or_loss() {
+fn slot_migration_under_load_is_transparent_to_clients() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tags: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
     under_load(&cluster, &tags, |more_load| {
@@ -201,7 +201,7 @@ fn isolated_pipeline(
 }
 
 #[test]
-fn slot_transfer_under_load_causes_no_errors_reordering_or_loss() {
+fn slot_transfer_under_load_is_transparent_to_clients() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tags: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
     let slots: Vec<Slot> = tags.iter().map(|tag| Slot::for_key(tag.as_bytes())).collect();

@@ -60,7 +60,9 @@ fn tls_cluster_fails_over_and_keeps_saved_writes() {
     // Slots move over encrypted connections, too.
     let to = query(cluster.node(1), "CLUSTER MYID");
     assert_eq!(query(cluster.node(3), &format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 99 NODE {to}")), "OK");
-    wait::until("the slots have moved", || query(cluster.node(1), "CLUSTER NODES").contains(" 0-99 5461-"));
+    wait::until("slot migration completed", || {
+        query(cluster.node(1), "CLUSTER NODES").contains(" 0-99 5461-")
+    });
 }
 
 #[test]
@@ -79,7 +81,7 @@ fn node_from_different_ca_cannot_join() {
     let log = || fs::read_to_string(member.log_path()).unwrap();
     for (options, why) in [
         ([&options[..], &files, &shown].concat(), "invalid peer certificate: UnknownIssuer"),
-        (plain.to_vec(), "tls-cluster is on, and the link is not encrypted"),
+        (plain.to_vec(), "unencrypted links are not allowed when tls-cluster is enabled"),
     ] {
         let stranger = TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
         query(&stranger, &format!("CLUSTER MEET 127.0.0.1 {}", member.tls_port()));
@@ -135,10 +137,10 @@ fn running_cluster_switches_to_tls_node_by_node() {
 }
 
 #[test]
-fn client_facing_certificates_leave_cluster_intact() {
+fn changing_client_facing_certificates_does_not_break_cluster() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    // Nodes cannot use it with each other, because the connecting node is a client.
+    // Unusable between nodes, since the connecting node acts as a client.
     let ([certificate, key], authority) = (certificates.issue_for_servers("node"), certificates.authority());
     let mut cluster = Cluster::ours(3, 0);
     check_keys(&cluster, "SET");

@@ -74,7 +74,7 @@ fn new_member_wakes_bzpopmin() {
 }
 
 #[test]
-fn key_of_wrong_type_wakes_no_client() {
+fn key_of_wrong_type_does_not_wake_blocked_clients() {
     let server = TestServer::start(&[]);
     let mut waiting = blocked_client(&server, &["BLPOP", "k", "0"]);
     let mut writer = server.connect();
@@ -119,7 +119,7 @@ fn disconnected_client_is_not_served() {
 }
 
 #[test]
-fn exec_never_blocks_and_serves_waiters_afterward() {
+fn blocking_commands_do_not_block_inside_exec() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     client.call(&["MULTI"]);

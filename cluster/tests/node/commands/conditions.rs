@@ -117,7 +117,7 @@ fn racing_clients_lose_no_updates() {
 }
 
 #[test]
-fn conditional_write_survives_kill() {
+fn conditional_write_survives_a_crash() {
     let mut server = TestServer::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
     for line in ["MSET a 1 b 1 c 1 d 1", "SET a 2 IFEQ 1", "DELIFEQ b 1", "DELEX c IFNE 2", "DELEX d IFEQ 2"]

@@ -116,7 +116,7 @@ fn states(server: &TestServer) -> [String; 2] {
 }
 
 #[test]
-fn groups_replicate_and_survive_kill_with_timestamps() {
+fn groups_are_replicated_and_persisted() {
     let mut generator = Generator::new(seed(), groups::TEMPLATES);
     let mut primary = primary();
     let mut write = |server: &TestServer| {
@@ -142,7 +142,7 @@ fn groups_replicate_and_survive_kill_with_timestamps() {
 }
 
 #[test]
-fn large_delivery_is_logged_and_counted_but_empty_poll_is_not() {
+fn deliveries_are_logged_but_empty_polls_are_not() {
     let mut server = primary();
     let mut client = server.connect();
     client.call_all(&vec![["XADD", "s", "*", "u", "v"]; 2_500]);
@@ -168,7 +168,7 @@ fn large_delivery_is_logged_and_counted_but_empty_poll_is_not() {
 }
 
 #[test]
-fn reports_lag_and_last_entry_and_accepts_foreign_replication() {
+fn reports_group_lag_and_last_entry() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     client.call_all(&["1", "2", "3", "4", "5"].map(|id| ["XADD", "s", id, "u", "v"]));
@@ -193,7 +193,7 @@ fn reports_lag_and_last_entry_and_accepts_foreign_replication() {
 
 /// A replica of the other server gets the same commands as its file.
 #[test]
-fn foreign_aof_yields_same_groups_as_on_its_own_server() {
+fn foreign_aof_import_preserves_consumer_groups() {
     let folder = TestDir::new("groups-file");
     let options = "--appendonly yes --aof-use-rdb-preamble no --enable-debug-command yes";
     let other = TestNode::redis(folder.path(), &options.split(' ').collect::<Vec<_>>());
@@ -241,7 +241,7 @@ fn foreign_aof_yields_same_groups_as_on_its_own_server() {
 }
 
 #[test]
-fn groups_are_per_database_and_replies_use_client_key_names() {
+fn groups_are_scoped_to_their_database() {
     let mut server = primary();
     let (mut client, mut consumer) = (server.connect(), server.connect());
     check(
@@ -283,7 +283,7 @@ fn blocked_client(node: &TestNode, count: usize, line: &str) -> RawClient {
 }
 
 #[test]
-fn entry_wakes_one_consumer_per_group_and_stays_pending_after_kill() {
+fn new_entry_wakes_one_consumer_per_group() {
     let mut server = primary();
     let mut client = server.connect();
     for line in ["XGROUP CREATE s g $ MKSTREAM", "XGROUP CREATE s h $", "XGROUP CREATE t h $ MKSTREAM"] {

@@ -78,7 +78,7 @@ fn replies_match_redis() {
 }
 
 #[test]
-fn watch_blocking_and_subscriptions_respect_database() {
+fn watches_and_blocking_commands_are_scoped_to_their_database() {
     assert_matches_redis(
         &["--notify-keyspace-events", "KEg"],
         "a SELECT 1
@@ -129,7 +129,7 @@ fn watch_blocking_and_subscriptions_respect_database() {
 }
 
 #[test]
-fn clients_see_plain_key_names_and_cannot_escape_database() {
+fn clients_cannot_access_keys_in_other_databases() {
     let server = TestServer::start(&["--slowlog-log-slower-than", "0", "--hotkeys-sample-ratio", "1"]);
     let (mut first, mut third) = (server.connect(), server.connect());
     check(

@@ -162,7 +162,7 @@ fn other_server_gives_the_same_replies() {
 }
 
 #[test]
-fn fields_expire_actively_however_expiry_was_set() {
+fn fields_expire_regardless_of_how_ttl_was_set() {
     let server = TestServer::start(&[]);
     let (mut client, mut listener) = (server.connect(), listen(server.node.port()));
     // All commands in a transaction see the same time, so nothing expires in between.
@@ -239,7 +239,7 @@ fn replica_hides_expired_fields_and_deletes_them_once_promoted() {
 }
 
 #[test]
-fn random_commands_replicate_and_survive_kill() {
+fn random_commands_are_replicated_and_persisted() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut primary = primary();

@@ -61,7 +61,7 @@ fn corrupt_value_returns_error_and_is_unchanged() {
         }
         assert_eq!((client.call(&["GET", "k"]).text, client.cmd("EXISTS no")), (value, ":0".to_owned()));
     }
-    // The first element has a register here, and a later one has none.
+    // The first element's register exists, but a later one's does not.
     let half = value(1, &[0x7f, 0x00]);
     client.call(&[b"SET", &b"k"[..], &half]);
     let elements: String = (0..2_000).map(|number| format!(" {number}")).collect();
@@ -72,7 +72,7 @@ fn corrupt_value_returns_error_and_is_unchanged() {
 }
 
 #[test]
-fn only_primary_caches_estimate_and_cross_slot_merge_is_logged() {
+fn only_the_primary_caches_the_estimate() {
     let mut primary = primary();
     let replica = replica_of(&primary);
     let mut client = primary.connect();

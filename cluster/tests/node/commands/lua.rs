@@ -175,7 +175,7 @@ fn write_pause_blocks_only_scripts_that_may_write() {
 }
 
 #[test]
-fn script_effects_and_functions_replicate_and_survive_kill() {
+fn script_effects_and_functions_are_replicated_and_persisted() {
     let (mut server, seed) = (primary(), random_u64());
     println!("seed {seed}");
     let replica = replica_of(&server);
@@ -257,7 +257,7 @@ fn endless_script_can_be_killed_with_single_worker() {
 }
 
 #[test]
-fn slow_script_writes_once_and_sees_no_other_writer() {
+fn slow_script_runs_atomically() {
     let server = primary();
     let (mut runner, mut other) = (server.connect(), server.connect());
     other.cmd("CONFIG SET busy-reply-threshold 0");
@@ -294,7 +294,7 @@ fn slow_script_is_not_rerun_after_write_or_publish() {
 }
 
 #[test]
-fn script_uses_only_its_clients_permissions_and_cache() {
+fn script_runs_with_the_permissions_of_its_caller() {
     let server = TestServer::start(&[]);
     let (mut admin, mut guest) = (server.connect(), RawClient::connect(server.node.port(), true));
     admin.cmd("ACL SETUSER guest on >secret ~mine:* +@all -del");
@@ -311,7 +311,7 @@ fn script_uses_only_its_clients_permissions_and_cache() {
 }
 
 #[test]
-fn cluster_script_is_confined_to_one_slot_and_proxied_there() {
+fn script_is_limited_to_one_slot_in_cluster_mode() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &proxy::OPTIONS);
     let (here, there) = (tag_at(&cluster, 1), tag_at(&cluster, 2));
     let [mut proxy, mut owner] = [0, 1].map(|node| raw(cluster.node(node)));

@@ -121,7 +121,7 @@ fn automatic_removals_and_key_misses_emit_events() {
 }
 
 #[test]
-fn blocking_commands_emit_events_and_classes_change_at_runtime() {
+fn blocking_commands_emit_events() {
     let server = TestServer::start(&[]);
     let (mut client, mut waiter, mut listener) = (server.connect(), server.connect(), server.connect());
     listener.cmd("SUBSCRIBE __keyspace@0__:l");

@@ -41,7 +41,7 @@ fn patterns_resolve_in_same_database_as_in_redis() {
 }
 
 #[test]
-fn stored_result_wakes_clients_and_reaches_replica_and_disk() {
+fn stored_result_is_replicated_and_persisted() {
     let mut server = primary();
     let replica = replica_of(&server);
     let (mut client, mut waiter) = (server.connect(), server.connect());
@@ -85,7 +85,7 @@ fn unbounded_result_is_rejected() {
     let mut client = server.connect();
     client.call(&["RPUSH", "l", &"x".repeat(1 << 20)]);
     let request = format!("SORT l ALPHA {}STORE l", "GET # ".repeat(1_025));
-    assert!(client.cmd(&request).contains("more than 1 GiB"));
+    assert!(client.cmd(&request).contains("exceed 1 GiB"));
     assert_eq!(client.cmd("LLEN l"), ":1");
 }
 

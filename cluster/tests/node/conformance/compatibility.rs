@@ -123,7 +123,7 @@ fn info() -> String {
 }
 
 #[test]
-fn page_lists_every_missing_valkey_feature() {
+fn compatibility_page_lists_every_missing_valkey_feature() {
     let page = fs::read_to_string(PAGE).unwrap();
     let due = [page.split_once(MARK).unwrap().0, MARK, &commands(), &settings(), &info()].concat();
     if page != due {

@@ -236,7 +236,7 @@ fn env_number(name: &str) -> Option<u64> {
 }
 
 #[test]
-fn stored_difference_is_encoded_by_remaining_members() {
+fn encoding_of_stored_difference_depends_on_remaining_members() {
     let folder = TestDir::new("differential");
     let (_ours, _redis, mut pair) = pair(&folder, false);
     let long = "m".repeat(65);

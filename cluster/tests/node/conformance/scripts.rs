@@ -23,7 +23,7 @@ pub(crate) fn assert_matches_redis(options: &[&str], script: &str) {
     assert_each_matches_redis(options, &[script.to_owned()]);
 }
 
-/// Does the same for several scripts. Each starts with no keys and fresh clients.
+/// Compares several scripts. Each starts with no keys and fresh clients.
 #[track_caller]
 pub(crate) fn assert_each_matches_redis(options: &[&str], scripts: &[String]) {
     let folder = TestDir::new("script");

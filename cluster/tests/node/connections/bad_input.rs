@@ -176,7 +176,7 @@ fn overflowing_float_is_invalid_as_score_but_valid_as_bound() {
 }
 
 #[test]
-fn too_many_or_no_arguments_fail_only_that_command() {
+fn wrong_argument_count_fails_only_that_command() {
     assert_matches_redis(
         &[],
         "a GET

@@ -136,7 +136,8 @@ fn exec_replies_to_every_command_including_client_reply() {
         client.cmd("MULTI");
         client.cmd(&format!("CLIENT REPLY {mode}"));
         client.cmd("PING");
-        let refused = "-ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC answers each command";
+        let refused =
+            "-ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC must reply to every command";
         assert_eq!(client.cmd("EXEC"), format!("*[{refused}, +PONG]"));
         assert_eq!(client.cmd("ECHO next"), "$next");
     }
@@ -279,7 +280,7 @@ fn connections_beyond_maxclients_are_rejected_with_error() {
 }
 
 #[test]
-fn idle_timeout_spares_subscribed_and_blocked_clients() {
+fn idle_timeout_does_not_apply_to_subscribed_or_blocked_clients() {
     let server = TestServer::start(&["--timeout", "1"]);
     let [mut waiting, mut listener, mut idle] = [server.connect(), server.connect(), server.connect()];
     waiting.send_line("BLPOP l 0");

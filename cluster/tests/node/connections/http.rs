@@ -96,7 +96,7 @@ fn keys_are_the_same_over_http_and_resp() {
 }
 
 #[test]
-fn rejected_request_gives_reason_and_has_no_effect() {
+fn rejected_request_has_no_effect() {
     let (server, http) = Http::start(&["--proto-max-bulk-len", "1000"]);
     let (mut client, long) = (server.connect(), "x".repeat(1_001));
     client.cmd("RPUSH list a");
@@ -152,7 +152,7 @@ fn preconditions_check_etag() {
 }
 
 #[test]
-fn password_grants_full_access_and_token_only_metrics() {
+fn metrics_token_only_grants_access_to_metrics() {
     let (server, http) = Http::start(&["--requirepass", "secret", "--metrics-token", "token"]);
     let [password, token, wrong] = ["secret", "token", "secre"].map(|word| ["--oauth2-bearer", word]);
     for request in ["GET /keys/k", "PUT /keys/k", "GET /set?key=k&value=v", "POST /join?addr=127.0.0.1:1"] {
@@ -184,7 +184,7 @@ fn web_pages_cannot_use_a_node_without_a_password() {
 }
 
 #[test]
-fn tls_node_requires_https_and_same_client_certificates() {
+fn tls_settings_also_apply_to_http() {
     let folder = TestDir::new("https");
     let certificates = Certificates::new(folder.path(), "ours");
     let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());

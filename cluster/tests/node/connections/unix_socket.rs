@@ -20,7 +20,7 @@ fn query(socket: &Path, requests: &str) -> Option<String> {
 }
 
 #[test]
-fn socket_works_like_tcp_and_does_not_outlive_node() {
+fn unix_socket_behaves_like_tcp() {
     let mut server =
         TestServer::start(&["--unixsocket", "sock", "--unixsocketperm", "770", "--requirepass", "pw"]);
     let socket = server.node.dir().join("sock");
@@ -51,7 +51,7 @@ fn socket_works_like_tcp_and_does_not_outlive_node() {
 }
 
 #[test]
-fn port_0_leaves_only_private_socket() {
+fn port_0_listens_only_on_the_unix_socket() {
     let folder = TestDir::new("only");
     let (socket, dir) = (folder.path().join("sock"), folder.path().display().to_string());
     let options = ["--port", "0", "--unixsocket", "sock", "--dir", &dir];

@@ -16,7 +16,7 @@ fn assert_users(node: &TestNode, names: &str) {
 }
 
 #[test]
-fn users_survive_kill_rewrite_and_flushall() {
+fn users_are_persisted_across_restarts() {
     let mut server = primary();
     // The empty key is in slot 0.
     server.connect().call(&["SET", "", "1"]);
@@ -68,7 +68,7 @@ fn replica_receives_users_through_log_and_full_sync() {
 }
 
 #[test]
-fn users_stay_in_shard_across_slot_0_move_and_failover() {
+fn users_survive_slot_migration_and_failover() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 2, 1, &["--appendonly", "yes"]);
     let (mut first, mut second) = (raw(cluster.node(0)), raw(cluster.node(1)));
     expect(&mut first, "ACL SETUSER ana");

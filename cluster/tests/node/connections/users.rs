@@ -64,7 +64,7 @@ fn rules_and_errors_match_redis() {
 }
 
 #[test]
-fn permissions_are_rechecked_at_exec_and_revoked_clients_closed() {
+fn permissions_are_rechecked_at_exec() {
     assert_matches_redis(
         &[],
         "a ACL SETUSER ana on nopass +@all ~a* &news:*
@@ -333,7 +333,7 @@ fn http_requests_run_with_user_permissions() {
 }
 
 #[test]
-fn forwarded_request_gains_no_permissions() {
+fn forwarding_does_not_escalate_permissions() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &OPTIONS);
     let (mut admin, mut ana) = (raw(cluster.node(0)), raw(cluster.node(0)));
     let there = |script: &str| script.replace('_', &format!("{{{}}}", tag_at(&cluster, 1)));

@@ -35,7 +35,7 @@ fn start_on_device(device: &str, fsync: &str) -> TestServer {
 }
 
 #[test]
-fn full_device_and_failed_fsync_report_error_instead_of_saved() {
+fn disk_errors_are_reported_to_the_client() {
     for (device, what) in
         [("/dev/full", "cannot write: No space left on device"), ("/dev/null", "cannot fsync: ")]
     {
@@ -59,7 +59,7 @@ fn full_device_and_failed_fsync_report_error_instead_of_saved() {
         assert!(other.cmd("WAITAOF 1 0 0").starts_with("-MISCONF "));
         assert_eq!(other.cmd(&format!("GET {ELSEWHERE}")), "$kept");
         assert_eq!(server.info("persistence", "aof_last_write_status"), "err");
-        // Space is available again, but after a failure the node must reload its files before trusting them.
+        // Space is available again, but after a failure the node must first reload its files.
         fs::remove_file(&log).unwrap();
         fs::write(&log, b"").unwrap();
         assert!(other.cmd("SET {t} more").starts_with("-MISCONF "));
@@ -92,7 +92,7 @@ fn rewrite(server: &TestServer) {
 }
 
 #[test]
-fn rewrite_that_cannot_create_files_reports_isolated_failure() {
+fn failed_rewrite_does_not_affect_other_operations() {
     for name in ["base.2", "log.2", "manifest.new"] {
         let mut server = start("everysec");
         let mut client = server.connect();
@@ -103,7 +103,7 @@ fn rewrite_that_cannot_create_files_reports_isolated_failure() {
         assert_eq!(server.info("persistence", "aof_last_bgrewrite_status"), "err", "{name}");
         assert_eq!(server.info("persistence", "aof_last_write_status"), "ok");
         let log = fs::read_to_string(server.node.log_path()).unwrap();
-        assert!(log.contains("rewriting a range of the log failed"), "{log}");
+        assert!(log.contains("failed to rewrite a log range"), "{log}");
         assert!(log.contains(&in_the_way.display().to_string()), "{log}");
         // Writes continue and are saved.
         assert_eq!(client.cmd("APPEND {t} 2"), ":2");
@@ -119,7 +119,7 @@ fn rewrite_that_cannot_create_files_reports_isolated_failure() {
 }
 
 #[test]
-fn uncertain_manifest_stops_writes_without_data_loss() {
+fn manifest_write_failure_stops_writes_without_data_loss() {
     let mut server = start("everysec");
     let mut client = server.connect();
     assert_eq!(client.cmd("SET {t} 1"), "+OK");

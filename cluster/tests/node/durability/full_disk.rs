@@ -33,7 +33,7 @@ fn fill_disk(process: &Process) {
 }
 
 #[test]
-fn rejects_writes_serves_reads_and_keeps_saved_data() {
+fn full_disk_makes_the_node_read_only() {
     let folder = TestDir::new("full");
     let port = ports::free_port();
     let mut process = start(folder.path(), port, "everysec");

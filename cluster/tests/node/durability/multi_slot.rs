@@ -57,7 +57,7 @@ fn sum(client: &mut RawClient) -> Option<i64> {
 }
 
 #[test]
-fn write_logs_only_its_change_not_full_values() {
+fn write_logs_only_the_delta() {
     let server = primary();
     let mut client = server.connect();
     let members: Vec<String> = (0..20_000).map(|number| number.to_string()).collect();
@@ -91,7 +91,7 @@ fn write_logs_only_its_change_not_full_values() {
 }
 
 #[test]
-fn random_transactions_replicate_and_survive_kill() {
+fn random_transactions_are_replicated_and_persisted() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut server = primary();

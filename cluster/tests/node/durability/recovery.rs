@@ -31,7 +31,7 @@ pub(crate) fn kill_and_start(server: &mut TestServer) -> RawClient {
 }
 
 #[test]
-fn all_effects_survive_kill_and_log_rewrite() {
+fn all_effects_survive_a_crash_and_log_rewrite() {
     let mut server = start();
     let seed = std::env::var("RECOVERY_SEED").map_or_else(|_| random_u64(), |seed| seed.parse().unwrap());
     println!("RECOVERY_SEED={seed}");
@@ -111,7 +111,7 @@ fn transactions_and_multi_slot_commands_are_recovered() {
 }
 
 #[test]
-fn expiry_survives_kill() {
+fn expiry_survives_a_crash() {
     let mut server = start();
     let mut client = server.connect();
     client.cmd("SET far v EX 5000");
@@ -283,7 +283,7 @@ fn healthy_ranges_are_served_while_corrupt_one_awaits_repair() {
     let (before, at) = (offset_of(&bytes, "value-8-of-twenty"), offset_of(&bytes, "value-9-of-twenty"));
     bytes[at] ^= 1;
     fs::write(&log, &bytes).unwrap();
-    // The journal has the right bytes.
+    // The journal is intact.
     server.node.start();
     assert_eq!(server.connect().cmd("DBSIZE"), ":20");
     server.node.kill();
@@ -375,7 +375,7 @@ fn errors_name_missing_file_and_corrupt_manifest() {
     let manifest = log.with_file_name("manifest");
     fs::write(&manifest, "rustidocs range manifest 1\nrange 99\n").unwrap();
     assert!(start_corrupted(&mut server).contains(&manifest.display().to_string()));
-    assert!(run_offline("repair", &server).1.contains("Nothing is lost."));
+    assert!(run_offline("repair", &server).1.contains("No data was lost."));
     server.node.start();
     assert_eq!(server.connect().cmd("DBSIZE"), ":21");
 }
@@ -452,7 +452,7 @@ fn sigterm_and_shutdown_flush_everything_and_exit_cleanly() {
 }
 
 #[test]
-fn element_popped_by_blocked_client_stays_gone_after_kill() {
+fn blocking_pop_is_persisted_across_a_crash() {
     let mut server = start();
     let (mut client, mut waiting) = (server.connect(), server.connect());
     waiting.send_line("BLPOP l 0");

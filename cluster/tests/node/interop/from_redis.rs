@@ -104,7 +104,7 @@ fn interrupted_import_restarts_without_mixing_in_other_files() {
     let commands =
         "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n*1\r\n$5\r\nMULTI\r\n*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n*1\r\n$4\r\nEX";
     fs::write(dir.join("appendonly.aof"), commands).unwrap();
-    assert_startup_fails(dir, &["--aof-load-truncated", "no"], &["appendonly.aof", "ends inside"]);
+    assert_startup_fails(dir, &["--aof-load-truncated", "no"], &["appendonly.aof", "is truncated"]);
     let mut server = TestServer::start(&["--appendonly", "yes", "--dir", dir.to_str().unwrap()]);
     run(&mut server.connect(), "SET part 1");
     assert_eq!(restart(&mut server).cmd("MGET n part"), "*[$1, $1]");
@@ -136,7 +136,7 @@ fn copy_with_ambiguous_file_times_is_rejected() {
         for path in [dir.join(late), log.join("incr.aof")] {
             fs::File::open(path).unwrap().set_modified(copied).unwrap();
         }
-        assert_startup_fails(dir, &[], &["dump.rdb", "copying has changed their timestamps"]);
+        assert_startup_fails(dir, &[], &["dump.rdb", "timestamps do not show which is newer"]);
     }
 }
 

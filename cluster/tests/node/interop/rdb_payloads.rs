@@ -41,7 +41,7 @@ const REFUSED: &str = "
 10 | 02 00 | Bad data format
 10 | 00 0161 00 | Bad data format
 10 | 01 81 ffffffffffffffff | Bad data format
-10 | 00 c3 02 80 7fffffff 0061 | more than
+10 | 00 c3 02 80 7fffffff 0061 | larger than
 ";
 
 fn rows(table: &str) -> impl Iterator<Item = (u16, Vec<u8>, Vec<&str>)> {
@@ -77,7 +77,7 @@ fn migrate(from: &mut RawClient, port: u16) {
 }
 
 #[test]
-fn keys_migrate_from_redis_survive_a_kill_and_migrate_back() {
+fn keys_can_be_migrated_from_redis_and_back() {
     let folder = TestDir::new("payloads");
     let redis =
         TestNode::redis(folder.path(), &["--list-compress-depth", "1", "--sanitize-dump-payload", "yes"]);
@@ -105,7 +105,7 @@ fn keys_migrate_from_redis_survive_a_kill_and_migrate_back() {
 }
 
 #[test]
-fn fields_keep_their_expiry_or_are_not_migrated() {
+fn migration_never_drops_field_expiry() {
     let folder = TestDir::new("payloads");
     let (redis, server) = (TestNode::redis(folder.path(), &[]), TestServer::start(&[]));
     let (mut ours, mut theirs) = (server.connect(), RawClient::connect(redis.port(), false));
@@ -128,7 +128,7 @@ fn fields_keep_their_expiry_or_are_not_migrated() {
 }
 
 #[test]
-fn nonportable_stream_is_read_from_all_and_written_for_valkey() {
+fn nonportable_stream_is_exported_in_valkey_format() {
     let folder = TestDir::new("payloads");
     let (redis, server) = (TestNode::redis(folder.path(), &[]), TestServer::start(&[]));
     let (mut ours, mut theirs) = (server.connect(), RawClient::connect(redis.port(), false));
@@ -142,7 +142,7 @@ fn nonportable_stream_is_read_from_all_and_written_for_valkey() {
 }
 
 #[test]
-fn reads_older_and_newer_encodings_and_clearly_rejects_others() {
+fn reads_older_and_newer_encodings() {
     let folder = TestDir::new("payloads");
     let (redis, server) =
         (TestNode::redis(folder.path(), &["--sanitize-dump-payload", "yes"]), TestServer::start(&[]));

@@ -120,7 +120,7 @@ fn replicates_and_replaces_primary_under_load() {
 }
 
 #[test]
-fn supports_password_disk_snapshot_functions_and_pubsub() {
+fn replicates_from_password_protected_primary() {
     let folder = TestDir::new("following");
     let (redis, mut theirs) =
         start_source(&folder, &["--requirepass", "secret", "--repl-diskless-sync", "no"]);
@@ -147,7 +147,7 @@ fn supports_password_disk_snapshot_functions_and_pubsub() {
 }
 
 #[test]
-fn delayed_command_finds_locally_expired_key() {
+fn replicated_command_applies_to_locally_expired_key() {
     let folder = TestDir::new("following");
     let ((redis, mut theirs), server) = (start_source(&folder, &[]), primary());
     run(&mut server.connect(), &format!("REPLICAOF 127.0.0.1 {}", redis.port()));
@@ -193,7 +193,7 @@ fn unsupported_value_aborts_import_and_names_key() {
 }
 
 #[test]
-fn takeover_before_snapshot_is_rejected_once() {
+fn first_takeover_attempt_before_snapshot_is_rejected() {
     let folder = TestDir::new("following");
     let ((redis, mut theirs), server) =
         (start_source(&folder, &["--repl-diskless-sync-delay", "600"]), primary());
@@ -201,6 +201,6 @@ fn takeover_before_snapshot_is_rejected_once() {
     run(&mut theirs, "SET k v");
     run(&mut ours, &format!("REPLICAOF 127.0.0.1 {}", redis.port()));
     wait::until("the node has asked", || field(&mut theirs, "connected_slaves") == "1");
-    assert!(ours.cmd("REPLICAOF NO ONE").starts_with("-ERR the primary's snapshot has not arrived"));
+    assert!(ours.cmd("REPLICAOF NO ONE").starts_with("-ERR the snapshot has not been received"));
     run(&mut ours, "REPLICAOF NO ONE | SET own 1");
 }

@@ -182,7 +182,7 @@ fn client_list_reports_last_command() {
 }
 
 #[test]
-fn string_modified_in_place_is_raw_until_set_again() {
+fn modifying_a_string_in_place_makes_its_encoding_raw() {
     let shown = |lines: &str| lines.lines().map(|line| format!("a {line}\na OBJECT ENCODING s\n")).collect();
     let scripts: [String; 3] = [
         shown("APPEND s 12\nAPPEND s x\nEXPIRE s 100\nSET s 10\nSETRANGE s 0 2\nINCR s\nAPPEND s ''"),

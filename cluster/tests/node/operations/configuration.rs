@@ -132,10 +132,10 @@ fn invalid_config_fails_startup_with_location_and_reason() {
         (&["--timeout"], ">>> 'timeout': Bad directive or wrong number of arguments"),
         (&["--maxclients", "1", "2"], "Bad directive or wrong number of arguments"),
         (&["--loadmodule", "json.so"], ">>> 'loadmodule \"json.so\"': this server cannot load modules"),
-        (&["--tls-port", "6380"], "'tls-cert-file': TLS needs a certificate and its key"),
+        (&["--tls-port", "6380"], "'tls-cert-file': TLS requires both"),
         (&["--tls-cert-file", "a.crt"], "'tls-key-file': tls-cert-file requires a matching key"),
-        (&["--cluster-enabled", "yes", "--tls-cluster", "yes"], "'tls-cert-file': TLS needs a certificate"),
-        (&["--tls-replication", "yes"], "'tls-cert-file': TLS needs a certificate"),
+        (&["--cluster-enabled", "yes", "--tls-cluster", "yes"], "'tls-cert-file': TLS requires both"),
+        (&["--tls-replication", "yes"], "'tls-cert-file': TLS requires both"),
         (&["--tls-protocols", "SSLv3"], "'tls-protocols': SSLv3 is not spoken here"),
         (&["--save", "60", "1", "--appendonly", "no"], "'save': snapshots are not supported"),
         (&["--bind", "203.0.113.1"], "Could not create server TCP listening socket 203.0.113.1:"),
@@ -161,7 +161,7 @@ fn invalid_config_fails_startup_with_location_and_reason() {
 #[test]
 fn help_and_version_are_printed() {
     for (words, begin) in [
-        (&["--help"][..], "rustidocs-node: a node of the cache cluster"),
+        (&["--help"][..], "rustidocs-node: a Redis-compatible cluster node"),
         (&["local", "--help"], "usage: rustidocs-node local"),
         (&["rebalance", "--help"], "usage: rustidocs-node rebalance"),
         (&["--version"], "rustidocs-node "),

@@ -39,7 +39,7 @@ fn memory_tracks_peak_and_includes_client_buffers() {
 }
 
 #[test]
-fn pause_is_reported_and_retains_expired_keys() {
+fn keys_do_not_expire_during_a_pause() {
     let server = TestServer::start(&[]);
     let (mut client, mut writer) = (server.connect(), server.connect());
     client.call_all(&[
@@ -59,7 +59,7 @@ fn pause_is_reported_and_retains_expired_keys() {
 }
 
 #[test]
-fn replication_syncs_bytes_and_link_are_counted_separately() {
+fn replication_stats_are_tracked_separately() {
     let primary = primary();
     let mut client = primary.connect();
     client.cmd("SET k v");

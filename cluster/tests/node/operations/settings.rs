@@ -210,7 +210,7 @@ fn every_supported_setting_has_test() {
 }
 
 #[test]
-fn harmless_unsupported_values_warn_at_startup_and_fail_later() {
+fn harmless_unsupported_values_only_warn_at_startup() {
     let mut options = vec![];
     let idle: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, SupportLevel::Idle(_))).collect();
     for row in &idle {
@@ -263,7 +263,7 @@ fn tuning_knobs_are_accepted_and_read_back() {
 }
 
 #[test]
-fn unsupported_values_that_matter_are_rejected() {
+fn unsafe_unsupported_values_are_rejected() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for row in ROWS {
@@ -326,7 +326,7 @@ fn debian_config_starts_persistent_daemon() {
 
 /// The stock Redis 8.8 and Valkey 9.1 files also have these settings.
 #[test]
-fn newer_configs_start_node_despite_unwritable_pid_file() {
+fn node_starts_with_newer_configs_despite_unwritable_pid_file() {
     let options = "--pidfile /proc/nosuch/pid --array-slice-size 4096 --array-sparse-kmax 10 --array-sparse-kmin 5 \
         --hide-user-data-from-log yes --commandlog-execution-slower-than 7 --commandlog-slow-execution-max-len 128 \
         --commandlog-reply-larger-than 1048576 --rdb-version-check strict --primaryauth secret";
@@ -394,7 +394,7 @@ fn debug_is_available_only_where_enabled() {
 }
 
 #[test]
-fn small_node_is_not_fragmented_unless_every_byte_counts() {
+fn small_node_does_not_report_fragmentation_by_default() {
     let server = TestServer::start(&[]);
     let ratio = || server.info("memory", "mem_fragmentation_ratio").parse::<f64>().unwrap();
     assert_eq!(ratio(), 1.0);

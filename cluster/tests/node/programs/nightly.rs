@@ -87,12 +87,12 @@ fn rate_limiter_flexible_rejects_excess_requests() {
 }
 
 #[test]
-fn redlock_has_one_holder() {
+fn redlock_is_mutually_exclusive() {
     run_in_both_modes("redlock.mjs");
 }
 
 #[test]
-fn redis_py_lock_has_one_holder() {
+fn redis_py_lock_is_mutually_exclusive() {
     run_in_both_modes("with_lock.py");
 }
 
@@ -136,7 +136,7 @@ fn bullmq_loses_no_jobs_when_replica_lags_and_primary_is_killed() {
 /// Celery pops a job with `BRPOP` and marks it as taken in a second request. If the first reply is lost, no
 /// server has the job.
 #[test]
-fn celery_loses_at_most_in_flight_job_when_primary_is_killed() {
+fn celery_loses_only_the_running_job_when_primary_is_killed() {
     let counts = failover::run(JobQueue::Celery, ServerBinary::Ours, SHORT_STALL);
     assert!(counts.lost <= 1, "{counts}");
 }

@@ -90,7 +90,7 @@ fn only_differing_slot_is_sent_when_logs_are_too_short() {
         client.cmd(&format!("RPUSH list:{n} +"));
     }
     assert_same_data(&primary, &replica);
-    // All of that is also on its own disk.
+    // The replica has persisted it all.
     assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
     let before = contents(&mut client);
     replica.node.kill();
@@ -133,7 +133,7 @@ fn expiry_type_and_deletion_count_as_differences() {
 }
 
 #[test]
-fn diverged_replica_receives_only_differences_and_drops_extra_keys() {
+fn diverged_replica_receives_only_the_differences() {
     const ALONE: usize = 20;
     let old = primary();
     let new = replica_of(&old);

@@ -49,7 +49,7 @@ fn setting_applies_unless_client_overrides_it() {
     assert_eq!(client.cmd("RESET"), "+RESET");
     check(&cluster, &mut client, true);
 
-    // The node the client is connected to decides, not the key's owner.
+    // The connected node's setting applies, not the key owner's.
     let mut client = raw(cluster.node(1));
     check(&cluster, &mut client, false);
     assert_eq!(client.cmd("CONFIG SET consistency quorum"), "+OK");
@@ -57,7 +57,7 @@ fn setting_applies_unless_client_overrides_it() {
 }
 
 #[test]
-fn node_without_log_does_not_promise_durable_copies() {
+fn durable_consistency_levels_require_the_log() {
     let refused = TestServer::start(&[]).connect().cmd("CONFIG SET consistency quorum");
     assert!(refused.ends_with("appendonly must be yes"), "{refused}");
 }

@@ -112,7 +112,7 @@ fn divergent_value_is_detected_and_its_range_resynced() {
     assert_eq!((number(&replica, "range_digests_differed"), number(&replica, "ranges_repaired")), (1, 1));
     assert!(number(&primary, "range_digests_sent") > 2 * SLOTS as u64);
     assert_eq!(number(&primary, "range_digests_checked"), 0);
-    // The repair is also on its disk.
+    // The repair is persisted too.
     assert_eq!(client.cmd("SET last 1"), "+OK");
     assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
     let before = contents(&mut client);

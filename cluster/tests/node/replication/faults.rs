@@ -66,7 +66,7 @@ fn record(offset: u64, key: &str) -> Vec<u8> {
 }
 
 #[test]
-fn records_before_mismatched_ones_are_logged_and_applied() {
+fn records_before_a_mismatch_are_still_applied() {
     let of_range = |range| {
         let keys = (0..).map(|at| format!("key:{at}"));
         keys.filter(move |key| Slot::for_key(key.as_bytes()).range() == range)

@@ -71,7 +71,7 @@ pub(crate) fn ranges_received(replica: &TestServer) -> u64 {
 }
 
 #[test]
-fn replica_gets_old_and_new_writes_and_keeps_them_after_kill() {
+fn replica_receives_and_persists_all_writes() {
     let seed = random_u64();
     println!("seed {seed}");
     let primary = primary();
@@ -139,7 +139,7 @@ fn writes_during_full_sync_are_applied_exactly_once() {
 }
 
 #[test]
-fn returning_replica_fully_syncs_only_ranges_missing_from_log() {
+fn reconnected_replica_resyncs_only_ranges_missing_from_log() {
     let primary = primary();
     let mut replica = replica_of(&primary);
     random_commands(&primary, 1);
@@ -166,7 +166,7 @@ fn replica_offset_counts_only_applied_writes() {
     let (mut writer, mut reader) = (primary.connect(), replica.connect());
     let process = replica.node.process().unwrap();
     process.pause();
-    // These are short in the log and slow to apply. The replica gets them all at once.
+    // These records are small but slow to apply. The replica gets them all at once.
     let slow = ["SETBIT {t}bits 2000000 1"].into_iter().chain(["BITOP NOT {t}bits {t}bits"; 30]);
     let lines = slow.chain(["SET {t}last 1"]);
     writer.call_all(&lines.map(|line| line.split(' ').collect::<Vec<_>>()).collect::<Vec<_>>());
@@ -233,7 +233,7 @@ fn replica_rejects_writes_and_reports_its_role() {
 }
 
 #[test]
-fn wait_counts_received_copies_and_waitaof_synced_ones() {
+fn wait_and_waitaof_count_replica_acknowledgments() {
     let primary = primary();
     let replicas = [replica_of(&primary), replica_of(&primary)];
     replicas.iter().for_each(|replica| wait_in_sync(&primary, replica));
@@ -444,7 +444,7 @@ fn incompatible_setup_is_rejected_with_clear_error() {
     for (line, answer) in [
         ("REPLICAOF 127.0.0.1 70000".to_owned(), "-ERR Invalid master port"),
         ("REPLICAOF 127.0.0.1 x".to_owned(), "-ERR Invalid master port"),
-        ("REPLSYNC 1 x".to_owned(), "-ERR this node speaks version 7 of REPLSYNC"),
+        ("REPLSYNC 1 x".to_owned(), "-ERR this node only supports REPLSYNC version 7"),
         ("REPLSYNC 7 x".to_owned(), "-ERR wrong number of arguments for 'replsync' command"),
     ] {
         assert_eq!(client.cmd(&line), answer, "{line}");
@@ -454,7 +454,7 @@ fn incompatible_setup_is_rejected_with_clear_error() {
         words.map(str::to_owned)
     };
     for (words, answer) in [
-        (words("99", "1", "", &zeros), "-ERR this node speaks version 7 of REPLSYNC"),
+        (words("99", "1", "", &zeros), "-ERR this node only supports REPLSYNC version 7"),
         (words("7", "70000", "", &zeros), "-ERR invalid port"),
         (words("7", "1", "nonsense", &zeros), "-ERR invalid log history: invalid header line"),
     ] {

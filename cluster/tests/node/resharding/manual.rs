@@ -265,7 +265,7 @@ fn start_migration(cluster: Cluster) -> (Cluster, String) {
 }
 
 #[test]
-fn request_for_in_flight_key_waits_and_finds_it() {
+fn request_waits_for_key_that_is_being_migrated() {
     let (cluster, key) = start_migration(Cluster::with_options(ServerBinary::Ours, 3, 0, &PATIENT));
     let port = cluster.node(1).port().to_string();
     let target = cluster.node(1).process().expect("it runs");
@@ -354,8 +354,8 @@ fn key_stays_in_flight_until_target_confirms_durability() {
             scope.spawn(|| fake_target(&listener, kept, move || allowed.recv().unwrap()));
             let answer = source.call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]);
             assert!(answer.is_ok(), "{answer}");
-            // To the administrator, the key and its slot are gone. A client that accesses the key waits for
-            // the outcome.
+            // Admin commands show the key and its slot as gone. A client that accesses the key waits for the
+            // outcome.
             assert_eq!(source.call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int(), Some(0));
             let left = source.call(&["CLUSTER", "GETKEYSINSLOT", &slot, "10"]);
             assert_eq!(left.elements().map(<[_]>::len), Some(0), "{left}");

@@ -33,7 +33,7 @@ fn wait_for_agreement(address: &str) {
 }
 
 #[test]
-fn redis_cli_reshards_fixes_open_slots_and_removes_node() {
+fn redis_cli_can_reshard_and_remove_a_node() {
     const SLOTS_MOVED: &str = "40";
     let mut cluster = Cluster::ours(3, 0);
     let keys: Vec<String> = (0..4_000).map(|number| format!("key:{number}")).collect();
@@ -181,7 +181,7 @@ fn redis_cli_assigns_uncovered_slots_to_nodes_with_their_keys() {
 }
 
 #[test]
-fn redis_cli_adds_a_primary_and_its_replica_and_rebalances_onto_them() {
+fn redis_cli_can_add_a_shard_and_rebalance() {
     // redis-cli moves slots one by one. With an even share, 4,096 slots move.
     const LESS: (&str, i64) = ("0.05", 271);
     let (weight, share) = cases(LESS, ("1", 4_096));

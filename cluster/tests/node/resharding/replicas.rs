@@ -71,7 +71,7 @@ fn promoted_source_replica_redirects_for_migrated_keys() {
         let answer = node.call(&["SET", &gone, "never was"]);
         assert!(answer.as_error().is_some_and(|error| error.to_string() == asks), "{answer}");
     };
-    // This is its last action. From now on, a client may have written on the other node.
+    // The source's last reply. After this, a client may have written to the other node.
     is_sent_on(&mut source);
     cluster.node_mut(from).kill();
 
@@ -93,7 +93,7 @@ fn promoted_source_replica_redirects_for_migrated_keys() {
 }
 
 #[test]
-fn no_redirect_for_deleted_key_until_electable_replicas_know() {
+fn redirect_waits_until_key_deletion_is_replicated() {
     let (cluster, slot, key) = migrating_cluster();
     let mut source = cluster.node(0).wire();
     let asks = |answer: shared::resp::Value| answer.as_error().is_some_and(|error| error.code() == "ASK");
@@ -205,6 +205,6 @@ fn streaming_slot_cannot_be_migrated_manually() {
     }
     assert!(source.call(&["CLUSTER", "SETSLOT", "10", "MIGRATING", &to_id]).is_ok());
     cluster.node(1).process().expect("it runs").resume();
-    wait::until("the slots have moved", || owns(&cluster, 0, &to_id, "0-9"));
+    wait::until("slot migration completed", || owns(&cluster, 0, &to_id, "0-9"));
     assert!(target.call(&["CLUSTER", "SETSLOT", "10", "IMPORTING", &from_id]).is_ok());
 }

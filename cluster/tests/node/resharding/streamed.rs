@@ -120,7 +120,7 @@ fn slots_migrate_under_writes_without_errors_or_loss() {
         // The slots move back and forth, and the writers follow them.
         for (from, to) in [(0, 1), (1, 0), (0, 1)] {
             migrate(cluster.node(from), "0 4095", cluster.node(to));
-            wait::until("the slots have moved", || state(cluster.node(from)) == "success");
+            wait::until("slot migration completed", || state(cluster.node(from)) == "success");
             wait::until("both say so", || state(cluster.node(to)) == "success");
             let before = raw(cluster.node(to)).cmd(&format!("GET {}false", tags[0]));
             wait::until("writes go on", || {
@@ -178,7 +178,7 @@ fn every_type_migrates_intact_with_its_expiry() {
         assert_eq!(client.cmd(&format!("SET {key}:soon 1 PX 500")), "+OK");
     }
     migrate(from, "100 2000", to);
-    wait::until("the slots have moved", || state(from) == "success");
+    wait::until("slot migration completed", || state(from) == "success");
     wait::until("what is due goes off there", || raw(to).cmd("DBSIZE") == format!(":{}", before.len()));
     assert_eq!(contents(&mut raw(to)), before);
     // The data also survives a restart.
@@ -205,7 +205,7 @@ fn migration_notifies_subscribers_and_redirects_blocked_clients() {
 }
 
 #[test]
-fn canceled_migration_changes_nothing() {
+fn canceled_migration_has_no_effect() {
     let cluster = Cluster::ours(2, 0);
     let (from, to) = (cluster.node(0), cluster.node(1));
     let tag = &tags(0, 1_000, 1)[0];
@@ -320,7 +320,7 @@ fn invalid_migration_is_rejected_without_effect() {
     // The offers come from unknown nodes, name slots that the node does not own, or have an unknown version.
     let offer = |line: &str| raw(cluster.node(1)).cmd(&format!("SLOTSYNC {line}"));
     let name = "1".repeat(40);
-    assert_eq!(offer(&format!("9 {name} {} 0-5", ids[0])), "-ERR this node speaks version 1 of SLOTSYNC");
+    assert_eq!(offer(&format!("9 {name} {} 0-5", ids[0])), "-ERR this node only supports SLOTSYNC version 1");
     assert_eq!(offer(&format!("1 {name} {name} 0-5")), format!("-ERR Unknown node {name}"));
     let not_theirs = "-ERR Hash slot 9000 is not served by the source node";
     assert_eq!(offer(&format!("1 {name} {} 9000", ids[0])), not_theirs);
@@ -358,7 +358,7 @@ fn slot_counts(cluster: &Cluster) -> Vec<i64> {
 }
 
 #[test]
-fn rebalance_adds_node_spreads_slots_and_drains_leaving_node() {
+fn rebalance_can_add_and_drain_nodes() {
     let mut cluster = Cluster::ours(3, 0);
     let keys: Vec<String> = (0..300).map(|number| format!("key:{number}")).collect();
     for key in &keys {
@@ -397,11 +397,11 @@ fn rebalance_adds_node_spreads_slots_and_drains_leaving_node() {
         raw(cluster.node(0)).cmd("CLUSTER NODES").contains("master,fail")
     });
     let (refused, said) = rebalance(&cluster, &[]);
-    assert!(!refused && said.contains("is not responding: its slots cannot move now"), "{said}");
+    assert!(!refused && said.contains("is not responding, so its slots cannot be migrated"), "{said}");
 }
 
 #[test]
-fn interrupted_rebalance_keeps_progress_and_moves_the_rest() {
+fn interrupted_rebalance_keeps_its_progress() {
     let mut cluster = Cluster::ours(2, 0);
     let new = cluster.add_primary(ServerBinary::Ours);
     let keys: Vec<String> = (0..300).map(|number| format!("key:{number}")).collect();
@@ -526,7 +526,7 @@ fn unix_ms() -> u64 {
 }
 
 #[test]
-fn importing_key_expires_only_via_source_or_after_transfer() {
+fn target_does_not_expire_keys_during_import() {
     let cluster = Cluster::ours(2, 0);
     let keys = tags(0, 100, 2);
     let mut source = FakeSource::new(&cluster);
@@ -550,7 +550,7 @@ fn importing_key_expires_only_via_source_or_after_transfer() {
 }
 
 #[test]
-fn invalid_flushed_or_aborted_import_leaves_nothing_behind() {
+fn failed_import_is_cleaned_up() {
     let cluster = Cluster::ours(2, 0);
     let (inside, outside) = (&tags(0, 100, 1)[0], &tags(200, 300, 1)[0]);
     let mut client = raw(cluster.node(1));
@@ -585,13 +585,13 @@ fn invalid_flushed_or_aborted_import_leaves_nothing_behind() {
 }
 
 #[test]
-fn no_slots_move_to_new_node_until_every_primary_knows_it() {
+fn rebalance_waits_until_all_primaries_discover_the_new_node() {
     let mut cluster = Cluster::ours(2, 0);
     let new = cluster.add_unjoined_node(ServerBinary::Ours);
-    // The paused node does not learn of the new one, and the command queries it.
+    // The command queries the paused node, which is unaware of the new one.
     cluster.node(1).process().unwrap().pause();
     let (refused, said) = rebalance(&cluster, &["--add", &cluster.node(new).address()]);
-    assert!(!refused && said.contains("is not responding: its slots cannot move now"), "{said}");
+    assert!(!refused && said.contains("is not responding, so its slots cannot be migrated"), "{said}");
     assert!(!said.contains("slots to move"), "{said}");
     cluster.node(1).process().unwrap().resume();
     cluster.wait_ok();

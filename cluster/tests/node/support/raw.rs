@@ -66,8 +66,8 @@ impl RawClient {
         self.read()
     }
 
-    /// Like [`RawClient::call`], but splits a line into arguments. Returns the reply as text: `+OK`, `:1`, `$text`,
-    /// `*[$a, $b]`.
+    /// Like [`RawClient::call`], but splits a line into arguments. Returns the reply as text: `+OK`, `:1`,
+    /// `$text`, `*[$a, $b]`.
     pub(crate) fn cmd(&mut self, line: &str) -> String {
         format!("{:?}", self.call(&line.split_whitespace().collect::<Vec<_>>()))
     }

@@ -251,7 +251,7 @@ impl ClusterLink {
             Ok(Message::QueryAwareness) => FromServer::PresenceAsked,
             // A service has saved a state with edits that are not in the log.
             Ok(Message::SyncStep1(_)) => return self.reload().await,
-            // Other messages on the channel are no reason to unsubscribe.
+            // Ignore other messages on the channel and stay subscribed.
             Ok(_) | Err(_) => return Ok(()),
         };
         self.forward(message).await

@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn tls_service_is_trusted_if_its_ca_is() {
+    fn trusts_tls_service_signed_by_a_trusted_ca() {
         let folder = TestDir::new("wss");
         let certificates = Certificates::new(folder.path(), "ours");
         let [certificate, key] = certificates.issue("service").map(PathBuf::from);
@@ -403,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn only_http_response_is_rejection_and_its_message_is_reported() {
+    fn only_http_responses_are_treated_as_rejections() {
         let (_, connection) = connect_to_mock(async |stream| drop(stream));
         assert!(matches!(connection, Err(ConnectionError::Unreachable(_))), "{connection:?}");
         let answered = |answer: &'static str| {

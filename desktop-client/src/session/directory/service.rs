@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn existing_document_kind_comes_from_service_or_create_fails() {
+    fn kind_of_existing_document_is_fetched_from_service() {
         let info = r#"{"id":"plan","kind":"text","title":"Plan","created":1,"modified":1}"#;
         assert_eq!(create_with_conflict("200 OK", info), Ok(DocumentKind::Text));
         for status in ["404 Not Found", "503 Service Unavailable"] {

@@ -3,8 +3,8 @@
 //! A journal belongs to one window and one document, and the window holds its file lock. The session writes
 //! each edit immediately (write(2)), so it survives a SIGKILL of the app. A background fsync follows within
 //! [`JOURNAL_SYNC_WAIT`](super::limits::JOURNAL_SYNC_WAIT), so it also survives power loss. Once everything
-//! is saved, the file is truncated to its header. [`StateDir`] finds the journals of windows that have exited,
-//! and the next window adopts their edits.
+//! is saved, the file is truncated to its header. [`StateDir`] finds the journals of windows that have
+//! exited, and the next window adopts their edits.
 //!
 //! # Layout
 //!
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn holds_pending_edits_and_shrinks_once_saved() {
+    fn invariants_hold_pending_edits_and_shrinks_once_saved() {
         let folder = TempDir::new();
         let path = folder.path().join("a.journal");
         let mut journal = Journal::create(&path, header()).unwrap();

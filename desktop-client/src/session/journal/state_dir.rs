@@ -128,7 +128,7 @@ impl StateDir {
         fs::metadata(self.copy_path(document, kind)).is_ok()
     }
 
-    /// The file with the modification time that a document had at its last background download.
+    /// The file storing a document's modification time as of its last background download.
     pub(in crate::session) fn downloaded_path(&self, document: &DocumentId) -> PathBuf {
         self.document_dir(document).join("downloaded")
     }
@@ -170,7 +170,7 @@ impl StateDir {
         for document in fs::read_dir(&self.root).into_iter().flatten().flatten() {
             let _ = fs::remove_file(document.path().join(THREADS));
             for kind in [DocumentKind::Text, DocumentKind::Sheet] {
-                // Most documents have only one of the two.
+                // Usually only one kind of copy exists.
                 let _ = fs::remove_file(document.path().join(format!("{}.{COPY}", kind.as_str())));
             }
         }
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn adopts_edits_from_exited_windows_but_not_running_ones() {
+    fn recovers_edits_only_from_closed_windows() {
         let state = TempDir::new();
         let folder = StateDir::new(state.path(), "ws://127.0.0.1:8080");
         let mut dead = PendingEdits::default();
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn journals_and_copies_are_owner_only() {
+    fn journals_and_copies_are_accessible_only_by_owner() {
         let state = TempDir::new();
         // This directory was created by an older version.
         fs::create_dir_all(state.path().join("rustidocs")).unwrap();
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn text_edits_are_kept_but_not_applied_to_same_named_sheet() {
+    fn text_edits_are_not_applied_to_spreadsheet_with_same_name() {
         let state = TempDir::new();
         let folder = StateDir::new(state.path(), "ws://127.0.0.1:8080");
         let mut dead = PendingEdits::default();

@@ -14,7 +14,7 @@ pub struct SheetReplica {
     /// The workbook from before the document was lent. It shares its cells with the document.
     shown: Workbook,
     undo_state: (bool, bool),
-    /// True while the document has only its empty first sheet, which every document has.
+    /// True while the document has only the default empty sheet.
     untouched: bool,
 }
 
@@ -88,7 +88,8 @@ impl SheetReplica {
 ///
 /// # Errors
 ///
-/// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and skipped.
+/// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and
+/// skipped.
 pub fn apply(
     document: &mut SheetDocument,
     is_untouched: bool,

@@ -134,7 +134,8 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and skipped.
+    /// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and
+    /// skipped.
     pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, BrokenReplica> {
         let before = self.elsewhere.is_some().then(|| self.text().clone());
         let letters = self.document.visible().clone();

@@ -125,7 +125,7 @@ fn invalid_update_leaves_text_unchanged() {
 }
 
 #[test]
-fn update_received_before_first_one_is_not_lost() {
+fn out_of_order_update_is_not_lost() {
     let (mut ana, mut ben, mut carla) = (Window::new(1), Window::new(2), Window::new(3));
     ana.insert(0, "a");
     ben.receive(&ana.sent);

@@ -315,7 +315,7 @@ impl Driver {
     fn on_disconnect(&mut self) {
         self.connection = None;
         self.to_server = None;
-        // Offline edits build on everything so far. After a crash, an older copy could not show them.
+        // Offline edits build on the current state. After a crash, an older copy could not show them.
         self.copy_at = self.copy_at.map(|_| Instant::now());
         // A server that rejects edits still accepts new connections at first, so only a stable connection
         // counts as success.
@@ -348,7 +348,7 @@ impl Driver {
             }
             Err(error) => {
                 tracing::info!(%error, "failed to connect");
-                // An attempt that timed out has already waited long enough.
+                // No extra delay is needed after a timed-out attempt.
                 self.attempt_at = Instant::now().max(self.attempt_at + self.backoff.next_delay());
                 self.room.on_disconnect(self.now_ms());
                 match error {

@@ -136,7 +136,8 @@ impl Room {
     ///
     /// # Errors
     ///
-    /// [`EditRejection::Full`] if too much is unsaved, [`EditRejection::Bad`] if the document rejects the update.
+    /// [`EditRejection::Full`] if too much is unsaved, [`EditRejection::Bad`] if the document rejects the
+    /// update.
     pub fn apply_local_edit(&mut self, update: Bytes, now_ms: u64) -> Result<Vec<LocalEdit>, EditRejection> {
         if self.is_full() {
             return Err(EditRejection::Full);
@@ -242,7 +243,7 @@ impl Room {
     pub fn tick(&mut self, now_ms: u64) {
         #[cfg(feature = "sim")]
         {
-            rustidocs_runtime::sim::report_gauge("bytes not saved", self.pending.bytes());
+            rustidocs_runtime::sim::report_gauge("unsaved bytes", self.pending.bytes());
             rustidocs_runtime::sim::report_gauge("edits for the page", self.foreign.len());
         }
         self.presence.tick(now_ms);
@@ -292,8 +293,8 @@ impl Room {
         self.other_roots.take(&self.document, now_ms)
     }
 
-    /// Returns the edits that clear the document's other roots, for [`Room::apply_local_edit`]. The page receives them
-    /// like remote edits.
+    /// Returns the edits that clear the document's other roots, for [`Room::apply_local_edit`]. The page
+    /// receives them like remote edits.
     pub fn remove_other_roots(&mut self) -> Vec<Bytes> {
         let updates = other_roots::removal_updates(&self.document).into_iter().flatten();
         let updates: Vec<Bytes> = updates.map(Bytes::from).collect();

@@ -50,7 +50,7 @@ fn numbers(messages: &[ToServer]) -> Vec<u64> {
 }
 
 #[test]
-fn new_connection_sends_sync_request_presence_and_unsaved_edits() {
+fn new_connection_sends_the_initial_sync_messages() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     room.apply_local_edit(ana.type_text(0, "ab"), 0).unwrap();
     room.apply_local_edit(ana.delete_text(0, 1), 0).unwrap();
@@ -118,7 +118,7 @@ fn edits_are_held_while_read_only_and_sent_when_access_returns() {
 }
 
 #[test]
-fn resends_edits_server_lost_but_not_those_in_flight() {
+fn resends_only_edits_that_the_server_lost() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     room.on_connect(Access::without_auth());
     room.apply_local_edit(ana.type_text(0, "saved"), 0).unwrap();
@@ -155,7 +155,7 @@ fn resends_edits_when_server_requests_them_again() {
 }
 
 #[test]
-fn gap_triggers_resync_and_malicious_bytes_are_ignored() {
+fn missing_update_triggers_resync() {
     let (mut room, mut ben) = (room(), Typist::new(9));
     room.on_connect(Access::without_auth());
     drain_messages(&mut room, 0);
@@ -190,7 +190,7 @@ enum Step {
     Delete(usize),
     Connect,
     Cut,
-    /// The connection carries this many messages.
+    /// Delivers this many messages.
     Talk(usize),
 }
 
@@ -219,7 +219,7 @@ proptest! {
     /// Two windows and a server, with connections that can drop at any message. All converge on the same
     /// text, and no edit is reported *saved* unless the server has it.
     #[test]
-    fn converges_despite_disconnects_and_saved_is_accurate(steps in prop::collection::vec(step(), 1..120)) {
+    fn converges_despite_disconnects(steps in prop::collection::vec(step(), 1..120)) {
         let mut server = Typist::new(77);
         let mut windows: Vec<Window> = [5, 6].map(|client| Window {
             page: Typist::new(client),

@@ -124,8 +124,8 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
         Key::Up | Key::Down if alt && shift => {
             Some(GridEvent::Dimension(DimensionEvent::Collapse(None, key == Key::Up)))
         }
-        // Only entire rows or columns move. In a cell the same keys open its drop-down, and users press them
-        // even where there is none.
+        // Only entire rows or columns move. In a cell, the same keys open the drop-down, and users try them
+        // even if it has none.
         Key::Up | Key::Down if alt && is_whole(sheet::Axis::Row) => step(sheet::Axis::Row, key == Key::Down),
         Key::Left | Key::Right if alt && is_whole(sheet::Axis::Col) => {
             step(sheet::Axis::Col, key == Key::Right)

@@ -77,7 +77,7 @@ fn keys_follow_spreadsheet_conventions() {
 }
 
 #[test]
-fn navigation_matches_the_shared_cases() {
+fn navigation_matches_shared_fixtures() {
     on_display(|| {
         let cases = include_str!("../../../../shared/sheet/src/grid/navigation.tsv");
         for line in cases.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -126,7 +126,7 @@ fn press(grid: &Grid, chord: &str) {
 }
 
 #[test]
-fn clicks_select_and_dragging_borders_resizes() {
+fn mouse_can_select_and_resize_cells() {
     on_display(|| {
         let (grid, said) = grid();
         let header = grid.read(Model::header_width);

@@ -1,6 +1,7 @@
 //! The grid: a custom-drawn widget that shows cells, headers and selections, and reports user actions.
 //!
-//! The grid knows nothing about the document. Its owner supplies [`DisplayCell`] cells and handles [`GridEvent`]s.
+//! The grid knows nothing about the document. Its owner supplies [`DisplayCell`] cells and handles
+//! [`GridEvent`]s.
 //!
 //! # Layout
 //!

@@ -68,7 +68,7 @@ impl Model {
         (if x < fixed.0 { x } else { x + scroll.0 }, if y < fixed.1 { y } else { y + scroll.1 })
     }
 
-    /// The row or column whose border is visible at `line`'s border. Frozen ones cover those under them.
+    /// The row or column whose border is shown at `line`'s edge. Frozen ones cover scrolled ones.
     pub(super) fn visible_border(&self, axis: sheet::Axis, line: usize, scroll: f64) -> usize {
         let (fixed, lines) = (self.fixed(axis), self.axis(axis));
         let is_hidden = fixed > 0 && line >= fixed && lines.offset(line + 1) <= lines.offset(fixed) + scroll;
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frozen_panes_stay_while_the_rest_scrolls_under_them() {
+    fn frozen_panes_do_not_scroll() {
         let frozen = Position { row: 1, col: 2 };
         let mut model = Model {
             rows: Axis::new(100, 20.0, []),

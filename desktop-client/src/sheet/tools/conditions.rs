@@ -41,7 +41,7 @@ pub enum RuleRequest {
     },
 }
 
-/// The widgets that change.
+/// The dynamic widgets.
 struct Dialog {
     list: gtk::ListBox,
     error: gtk::Label,

@@ -48,7 +48,7 @@ fn visible_text_stays_in_place_when_lines_are_added_above() {
 }
 
 #[test]
-fn markup_shows_only_at_caret_and_columns_align() {
+fn markup_is_shown_only_at_the_caret() {
     let text = "é\n\n[link](https://example.org/a/long/address) end\n\n|a|b|\n|-|-|\n| **wide** cell |c|\n\n- [ ] tea";
     on_display(|| {
         show(text, |preview, buffer| {
@@ -85,7 +85,7 @@ fn markup_shows_only_at_caret_and_columns_align() {
 }
 
 #[test]
-fn styles_only_visible_text_and_keystroke_touches_one_line() {
+fn only_visible_text_is_styled() {
     on_display(|| {
         show(&"# A *b*\n\n- `c`\n\n".repeat(500), |preview, buffer| {
             let is_styled = |line| !buffer.iter_at_line(line).unwrap().tags().is_empty();
@@ -104,7 +104,7 @@ fn styles_only_visible_text_and_keystroke_touches_one_line() {
 }
 
 #[test]
-fn toc_gets_space_tracks_text_and_links_to_headings() {
+fn table_of_contents_tracks_headings() {
     on_display(|| {
         show("a\n\n[TOC]\n\n# One\n\n## Two", |preview, buffer| {
             let entry = |number| {

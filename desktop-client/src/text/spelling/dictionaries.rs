@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accepts_words_in_any_user_language_or_without_dictionary() {
+    fn accepts_words_from_any_user_language() {
         let folder = TestDir::new("dictionaries");
         for (name, aff, dic) in [
             ("en_GB", "SET UTF-8", &b"1\ncolour"[..]),

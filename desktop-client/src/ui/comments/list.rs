@@ -26,7 +26,7 @@ pub(super) struct ThreadListView {
     root: gtk::Box,
     begin: gtk::Box,
     suggest: gtk::Button,
-    /// Open threads, those for the user, and closed ones.
+    /// Filters: open, for this user, and closed.
     filters: [gtk::ToggleButton; 3],
     scroll: gtk::ScrolledWindow,
     content: gtk::Box,

@@ -25,7 +25,7 @@ fn reader_receives_edits_but_cannot_write() {
 }
 
 #[test]
-fn expired_or_missing_token_is_explained() {
+fn expired_or_missing_token_shows_an_error() {
     let backend = Backend::with_links();
     let expired = backend.link("--document notes --role write --expires 1s");
     let token = format!("Authorization: Bearer {}", expired.split_once('#').expect("a token").1);

@@ -157,7 +157,7 @@ fn only_starred_and_recent_documents_open_offline() {
 }
 
 #[test]
-fn reopening_reports_a_move_that_broke_a_range_written_offline() {
+fn reopening_reports_conflict_between_move_and_offline_formula() {
     let mut backend = Backend::new();
     let mut ana = SessionClient::sheet(&backend, "Ana", "budget");
     ana.wait_saved();

@@ -68,7 +68,7 @@ async fn try_claim(service: &Service, id: &str) -> bool {
 }
 
 async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
-    // Anyone with cluster access has all permissions.
+    // Anyone with cluster access has full permissions.
     let (service, everybody) =
         (replicas.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::unrestricted() });
     match op {

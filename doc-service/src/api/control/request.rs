@@ -115,7 +115,7 @@ pub enum ControlMessage {
     },
     /// Another service deleted this document.
     Deleted(String),
-    /// Another service changed the permissions of this document, or of any.
+    /// Another service changed this document's permissions. If no document is given, any may be affected.
     Links(Option<String>),
     /// Another service added or removed a webhook.
     Webhooks,
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_request_with_id_gets_a_reason() {
+    fn invalid_request_with_id_gets_an_error_reply() {
         for (bad, word) in [
             (r#"{"id":"r1","op":"explode"}"#, "explode"),
             (r#"{"id":"r1","op":"rename","document":"notes"}"#, "title"),
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_events_and_garbage_are_not_requests() {
+    fn ignores_messages_that_are_not_requests() {
         assert_eq!(
             ControlMessage::read(br#"{"event":"deleted","document":"x"}"#),
             ControlMessage::Deleted("x".into())

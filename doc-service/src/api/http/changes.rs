@@ -44,7 +44,8 @@ use crate::runtime::outbox::CloseReason;
 const DOCUMENT_PAUSE: Duration = Duration::from_secs(1);
 const LIST_PAUSE: Duration = Duration::from_secs(4);
 
-/// Maximum time between two notifications. It covers lost messages, and RESP clients that write keys.
+/// Maximum time between notifications, as a fallback for lost messages and for RESP clients that write keys
+/// directly.
 const REFRESH_EVERY: Duration = Duration::from_secs(60);
 
 /// Maximum control frame size, in bytes (RFC 6455, 5.5).

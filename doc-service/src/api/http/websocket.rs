@@ -109,7 +109,7 @@ pub async fn hocuspocus(
     }))
 }
 
-/// Handles WebSocket clients at HTTP endpoints: their URL lacks `/ws` or a document name.
+/// Handles WebSocket clients that reach an HTTP endpoint because their URL lacks `/ws` or a document name.
 pub async fn catch_misdirected(
     service: State<Arc<Service>>,
     incoming: Extension<Arc<InboundLimiter>>,

@@ -1,9 +1,9 @@
 //! Admission control for connections.
 //!
-//! Every connection starts unauthenticated and is admitted once it proves access. There are few
-//! unauthenticated slots. When they are full, a new connection is not rejected, since it may have a token.
-//! Instead, the oldest unauthenticated connection from the address with the most is evicted. Admitted
-//! connections are never evicted.
+//! Every connection starts unauthenticated and is admitted once it authenticates. Unauthenticated slots are
+//! limited. When they are full, a new connection is not rejected, since it may have a token. Instead, the
+//! address with the most unauthenticated connections has its oldest one evicted. Admitted connections are
+//! never evicted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};

@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_update_is_dropped_and_readers_cannot_write() {
+    fn empty_and_read_only_updates_are_dropped() {
         assert_eq!(outputs(Permissions { write: false }, &Message::SyncStep2(&[0, 0]).encode()), []);
         assert_eq!(outputs(Permissions { write: false }, &Message::Update(&[0, 0]).encode()), []);
         // The room decides whether a reply contains anything new.
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_presence_and_unknown_messages_are_dropped_with_one_notice() {
+    fn invalid_messages_are_dropped_with_a_single_warning() {
         let picture = format!("{{\"picture\":\"{}\"}}", "x".repeat(AWARENESS_STATE_BYTES_MAX));
         let said = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
         let bad = [
@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn idle_client_gets_one_ping_and_keepalives_then_is_closed() {
+    fn idle_client_is_pinged_and_then_disconnected() {
         let start = Instant::now();
         let mut connection = ConnectionState::new(WRITER, None, start);
         let mut seen = Vec::new();

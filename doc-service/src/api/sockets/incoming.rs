@@ -343,7 +343,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn large_message_must_keep_minimum_rate_when_permits_run_out() {
+    async fn slow_large_message_loses_its_permit_under_contention() {
         let places = PermitPool::new(2, 1);
         let [mut slow, mut steady, mut next] = ["ana", "ben", "cleo"].map(|name| Client::new(&places, name));
         let begun = [&mut slow, &mut steady, &mut next].map(|one| one.receive(LONG_MESSAGE_BYTES_MIN + 1));
@@ -354,7 +354,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn only_writers_get_and_keep_permits() {
+    fn only_writers_can_hold_permits() {
         let places = PermitPool::new(1, 1);
         let mut ana = Client::new(&places, "ana");
         assert_eq!(ana.receive(LONG_MESSAGE_BYTES_MIN + 1), Ok(true));
@@ -369,7 +369,7 @@ pub(super) mod tests {
         assert_eq!(
             receive(&stranger, &mut state, 100 * LONG_MESSAGE_BYTES_MIN),
             Ok(true),
-            "HTTP has own limits"
+            "HTTP enforces its own limits"
         );
         stranger.begin_messages();
         assert_eq!(receive(&stranger, &mut state, STRANGER_BYTES_MAX), Ok(true));

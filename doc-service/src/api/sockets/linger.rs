@@ -33,7 +33,7 @@ pub(super) struct LingeringSocket {
     stream: Option<TcpStream>,
     incoming: Arc<InboundLimiter>,
     permit: PermitState,
-    /// Runs while the client is not reading.
+    /// Timer that runs while the client is not reading.
     stalled: Option<Pin<Box<Sleep>>>,
 }
 

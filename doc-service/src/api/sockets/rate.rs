@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn burst_passes_and_flood_is_throttled_to_configured_rate() {
+    fn rate_limiter_allows_bursts_but_throttles_floods() {
         let start = Instant::now();
         let mut rate = RateLimiter::new(start);
         assert!((0..CLIENT_MESSAGES_BURST_MAX).all(|_| rate.take(start).is_none()));

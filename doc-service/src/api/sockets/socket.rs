@@ -248,7 +248,8 @@ async fn read(
 }
 
 /// Waits for the room to answer a query. Returns the elapsed time, or `None` if the room is gone. Many
-/// clients may query a large document at once, and without a message this one would give up.
+/// clients may query a large document at once, and this client would time out if it received nothing in the
+/// meantime.
 async fn query_room(member: &Membership, question: RoomQuery, outbox: &Outbox) -> Option<Duration> {
     let mut asked = pin!(member.query(question));
     loop {

@@ -23,7 +23,7 @@ use crate::runtime::metrics::disk_bytes;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// Minimum free disk space, in bytes. A log is rewritten next to the old one.
+/// Minimum free disk space, in bytes. A log rewrite needs space for both the old and the new file.
 const DISK_FREE_MIN: u64 = 1 << 30;
 
 /// Maximum clock skew, in milliseconds. Key expiry and version order depend on the clocks.
@@ -247,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn certificate_passes_until_near_expiry_in_both_time_formats() {
+    fn certificate_check_warns_near_expiry() {
         for year in [2040, 2060] {
             let (folder, key) = (TestDir::new("doctor"), KeyPair::generate().unwrap());
             let mut params = CertificateParams::new(["docs.example".to_owned()]).unwrap();

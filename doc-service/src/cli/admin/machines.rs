@@ -165,8 +165,8 @@ pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), F
                 let copies: BTreeSet<&str> = replicas().chain([primary]).map(|it| &*it.machine).collect();
                 let copies = copies.into_iter().collect::<Vec<_>>().join(" and ");
                 return Err(format!(
-                    "{} slots exist only on {copies}. Keep the disks and restart one of those machines. \
-                     If that is not possible, restore a backup into a new cluster",
+                    "{} slots are stored only on {copies}. Keep the disks and restart one of \
+                     those machines. If that is not possible, restore a backup into a new cluster",
                     primary.slots
                 )
                 .into());

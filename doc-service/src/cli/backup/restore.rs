@@ -135,8 +135,8 @@ impl Restorer {
         Ok(())
     }
 
-    /// Returns true unless another document has taken its id. That one gets the content, but keeps its own
-    /// history.
+    /// Returns true unless another document has taken its id. In that case, the other document gets the
+    /// content but keeps its own history.
     async fn restore_document(
         &mut self,
         ArchivedDocument { meta, links, state, comments }: &ArchivedDocument,

@@ -129,7 +129,7 @@ async fn document(
             Ok(timeline) => files.extend(
                 timeline.pending_objects().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())),
             ),
-            // The content matters more. The unavailable store is reported later.
+            // The content takes priority. The object store outage is reported later.
             Err(CatalogError::StoreAway) => {}
             Err(error) => return Err(error),
         }

@@ -30,7 +30,7 @@ pub struct ApiCall {
     pub options: CallOptions,
 }
 
-/// The caller and preconditions of a [`ApiCall`].
+/// The caller and preconditions of an [`ApiCall`].
 #[derive(Debug, Clone, Default)]
 pub struct CallOptions {
     /// The author identified by the token.

@@ -1,8 +1,8 @@
 //! Reads and writes for API clients that do not use Yjs (`docs/building/http-api.md`). HTTP and
-//! `docs:control` only turn their requests into a [`ApiCall`].
+//! `docs:control` only turn their requests into an [`ApiCall`].
 //!
-//! Reads use the document's replica. Writes use a scratch copy, which is discarded when a call fails halfway:
-//! that makes them all or nothing.
+//! Reads use the document's replica. Writes are atomic: they use a scratch copy, which is discarded if a call
+//! fails partway.
 //!
 //! # Layout
 //!
@@ -10,7 +10,8 @@
 //! - `queue`: orders the calls for each document.
 //! - [`reads`]: reads and exports. [`excerpts`]: ranges and charts that are embedded in text documents.
 //! - `writer`: publishes writes. `scratch`, `workbook`, `text`: apply them to the scratch copy.
-//! - `receipts`: `Idempotency-Key` and `If-Match` across services. `read_marks`: the texts that clients read.
+//! - `receipts`: `Idempotency-Key` and `If-Match` across services. `read_marks`: the text states that clients
+//!   have read.
 //! - [`versions`]: versions and the trash. [`changes`], `sheet_changes`: who changed what, and reverting it.
 //! - [`comments`]: comment threads. `anchors`: their positions.
 

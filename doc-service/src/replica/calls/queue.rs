@@ -20,7 +20,7 @@ use crate::replica::registry::{Registry, ReplicaHandle};
 /// How long the replica is kept after the last read, and the scratch copy after the last write.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 
-/// Interval at which time limits are checked.
+/// Interval between timeout checks.
 const TICK: Duration = Duration::from_secs(2);
 
 type QueuedCall = (ApiCall, oneshot::Sender<Result<CallResponse, Problem>>);
@@ -29,7 +29,7 @@ type QueuedCall = (ApiCall, oneshot::Sender<Result<CallResponse, Problem>>);
 #[derive(Debug, Default)]
 pub(crate) struct CallQueues(Mutex<HashMap<DocumentId, (mpsc::Sender<QueuedCall>, Instant)>>);
 
-/// Serves one queue. It keeps the copies that calls use open, each with the time of its last use.
+/// Serves one queue. Holds the document copies used by calls, each with its last access time.
 struct Worker {
     registry: Arc<Registry>,
     id: DocumentId,
@@ -85,7 +85,7 @@ impl Worker {
                     None => std::future::pending().await,
                 }
             };
-            // The room comes first, so a write sees every edit that was relayed before it.
+            // Poll the room first, so a write sees every edit that was relayed before it.
             tokio::select! {
                 biased;
                 events = events => {

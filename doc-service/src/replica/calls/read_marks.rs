@@ -17,7 +17,7 @@ use crate::room::save::changes::{KEPT, SnapshotDiff};
 const CHANGES_MAX: usize = 64;
 const CHANGES_BYTES_MAX: usize = 1024 * 1024;
 
-/// Maximum attempts to record a state. One fails if another service writes concurrently.
+/// Maximum attempts to record a state. An attempt fails if another service writes concurrently.
 const TRIES: usize = 4;
 
 /// The value of `doc:{ID}:seen`.
@@ -48,7 +48,7 @@ impl ReadMarks {
         if let Some(mark) = mark
             && let Err(problem) = ReadMarks::store(client, id, mark).await
         {
-            tracing::warn!(document = %id, %problem, "failed to record what an API client read");
+            tracing::warn!(document = %id, %problem, "failed to record the version read by an API client");
         }
     }
 

@@ -18,7 +18,7 @@ use super::text::ScratchText;
 use super::workbook::ScratchWorkbook;
 use super::{Problem, anchors};
 
-/// Time after which a request starts no more commands.
+/// Deadline after which a request's remaining commands are not started.
 const COMMANDS_DEADLINE: Duration = Duration::from_secs(5);
 
 /// A scratch copy of either kind.

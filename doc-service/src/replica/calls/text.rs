@@ -86,8 +86,8 @@ impl ScratchText {
         Ok(())
     }
 
-    /// Changes plain text only where it differs, so carets and other users' characters keep their positions.
-    /// Returns the not yet applied update for everything else.
+    /// Applies a minimal diff to plain text, so carets and other users' characters keep their positions.
+    /// Returns an unapplied update for all other content.
     pub(super) fn restore(
         &mut self,
         state: &[u8],

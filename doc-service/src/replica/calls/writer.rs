@@ -35,7 +35,7 @@ use crate::runtime::outbox::CloseReason;
 use crate::store::history::versions::Marker;
 
 /// Display name for an API client whose token has none.
-const NAMELESS: &str = "Program";
+const NAMELESS: &str = "API client";
 
 /// How long an API client stays visible after its last write.
 const SHOWN_FOR: Duration = Duration::from_secs(10);

@@ -27,7 +27,7 @@ const RENDER_BUDGET: Duration = Duration::from_millis(20);
 #[derive(Debug)]
 pub(crate) enum FromBrowser {
     Join(Permissions, Author, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
-    /// The reply is the time that the request took.
+    /// Replies with the request's processing time.
     Request(SheetClientId, Box<NumberedRequest>, oneshot::Sender<Duration>),
     Allow(SheetClientId, Permissions),
     Invalid(SheetClientId, RequestError),

@@ -256,7 +256,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn action_is_saved_once_all_its_edits_are() {
+    fn action_is_saved_when_all_of_its_edits_are_saved() {
         let mut client = SheetClient::new(
             ViewOutbox::new(Arc::default()),
             EditorUser::writer("Ana"),

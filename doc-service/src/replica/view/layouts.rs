@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn formula_follows_cells_or_is_rejected_if_layout_was_evicted() {
+    fn formula_is_rebased_unless_its_layout_was_evicted() {
         let mut document = SheetDocument::new(7).unwrap();
         document.type_into("s0", Position::default(), "1").unwrap();
         let mut layouts = Layouts::default();

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_connection_replaces_only_that_of_same_tab() {
+    fn new_connection_replaces_previous_one_from_same_tab() {
         let pages = BrowserTabs::default();
         let mut all = [Some(1), Some(2), None, None, Some(1)].map(|page| pages.connect(page));
         let replaced = all.each_mut().map(|connection| connection.replaced().now_or_never().is_some());

@@ -121,7 +121,7 @@ pub struct ViewUpdate {
 pub struct RebasedDraft {
     /// The text that the browser sent. If the user has kept typing, the browser retries.
     pub sent: String,
-    /// The layout of that text.
+    /// The layout in which the sent text was written.
     pub sent_in: Option<u64>,
     /// The new text.
     pub text: String,
@@ -265,7 +265,7 @@ pub struct ShownValidation {
 pub struct CellNote {
     /// Its row and column.
     pub at: [usize; 2],
-    /// All users' text, with their names.
+    /// The note text from all users, with their names.
     pub text: String,
 }
 

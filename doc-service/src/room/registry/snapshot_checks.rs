@@ -58,7 +58,7 @@ async fn check(client: &Client, id: &DocumentId, room: &mpsc::Sender<RoomMessage
     // An unresponsive shard must not delay documents on other shards.
     let Ok(Ok((differs, bytes))) = timeout(EVERY, snapshot::check(client, id)).await else { return 0 };
     if differs {
-        // A room with a full inbox is busy, and its next save will find the value.
+        // A room with a full inbox is busy, and its next save will detect the change.
         let _ = room.try_send(RoomMessage::SnapshotDiffers);
     }
     bytes

@@ -1,5 +1,5 @@
-//! Diffs between a text document's recent snapshots: the list `doc:{ID}:changes`, newest first. They lead
-//! from the current snapshot back to the one that a script read.
+//! Diffs between a text document's recent snapshots: the list `doc:{ID}:changes`, newest first. They are used
+//! to reconstruct the snapshot that a script read from the current one.
 
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::Duration;
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn diff_inserts_whole_words_and_replaces_only_changed_characters() {
+    fn diff_respects_word_boundaries_for_insertions() {
         let found = parts("The red house 🙂 is old.", "The read house 🙂 is very old.");
         assert_eq!(found, [(String::new(), "a"), (String::new(), " very")]);
         assert_eq!(parts("the team", "the tall team"), [(String::new(), "tall ")]);

@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn concurrent_typing_is_kept_and_ingestion_is_idempotent() {
+    fn external_write_preserves_concurrent_typing() {
         let mut ana = document_with("count 2, bread");
         let values = [(); 2].map(|()| value(DocumentKind::Text, Some(&ana), b"count 3, bread"));
         ana.splice(14, 0, ", eggs", 0).unwrap();
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn non_text_or_oversized_value_is_rejected_and_snapshot_restored() {
+    fn invalid_external_write_is_reverted() {
         let refused = value(DocumentKind::Text, None, &[0xff]).merge().unwrap_err();
         assert_eq!((refused.why, refused.restored.as_deref()), ("the value is not valid UTF-8", Some("")));
         assert!(value(DocumentKind::Sheet, None, b"1,2").merge().unwrap_err().why.contains("sheet"));

@@ -34,7 +34,7 @@ use crate::store::memory::{self, MemoryBudget};
 /// Maximum attempts per save. An attempt fails on a concurrent write.
 const TRIES: usize = 6;
 
-/// Delays, in milliseconds, before each attempt to find the replica at the room's revision. The two differ
+/// Delays, in milliseconds, before each check that the replica's revision matches the room's. The two differ
 /// while an edit is in flight between them.
 const REPLICA_PAUSES_MS: [u64; 6] = [0, 5, 15, 40, 100, 600];
 
@@ -298,8 +298,8 @@ impl SaveJob {
     async fn catch_up(&mut self, stored: &StoredKeys, with_state: bool) -> Result<TrimmedLog, SaveAbort> {
         let log = DocumentClient::new(&self.client, &self.id);
         let covers = stored.covers().unwrap_or(LogId::START);
-        // Reread the entries to be trimmed. After a failover, new entries may have ids that were already
-        // passed.
+        // Reread the entries to be trimmed. After a failover, new entries may have ids below the read
+        // position.
         let mut content = match (with_state, covers == self.covers) {
             (false, true) => log.read_log_since(self.position).await?,
             (true, true) => log.read_log_since(covers).await?,

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn document_is_state_plus_subsequent_log() {
+    fn loads_document_from_state_and_log() {
         let doc = Doc::with_client_id(5);
         let (first, second, third) = (type_text(&doc, "a"), type_text(&doc, "b"), type_text(&doc, "c"));
         let content = CatchUp {

@@ -11,8 +11,8 @@ use rustidocs_runtime::time::Duration;
 
 use super::changes::{self, Hunk, SnapshotDiff};
 
-/// A snapshot replaced within this time can be the base of any similar text. An older one must be very
-/// similar, and the text must do more than delete.
+/// A snapshot replaced within this time can be the base of any similar text. An older snapshot must be very
+/// similar, and the diff must not consist only of deletions.
 const RECENT: Duration = Duration::from_secs(30);
 
 /// Maximum total size of the snapshots to compare, in bytes. Takes a third of a second.

@@ -13,7 +13,7 @@ struct Scenario {
 }
 
 impl Scenario {
-    /// Starts from these snapshots of users' typing, 3 s apart.
+    /// Starts from these snapshots of typed text, taken 3 s apart.
     fn from_snapshots(snapshots: &[&str]) -> Scenario {
         let mut story =
             Scenario { text: snapshots[0].into(), changes: Vec::new(), now_ms: 0, is_edited: false };
@@ -49,7 +49,7 @@ impl Scenario {
 }
 
 #[test]
-fn user_insertions_and_deletions_unseen_by_script_are_preserved() {
+fn script_write_preserves_concurrent_user_edits() {
     let snapshots =
         ["round 1\nmilk and tea, hel", "round 1\nmilk and tea, hello you", "round 1\ntea, hello you all"];
     assert_eq!(
@@ -68,7 +68,7 @@ fn user_insertions_and_deletions_unseen_by_script_are_preserved() {
 }
 
 #[test]
-fn rewriting_or_appending_script_never_deletes_unseen_text() {
+fn script_never_deletes_text_it_has_not_read() {
     let snapshots = ["pears\napples\nplums\n", "pears\napples\nplums\nand then the"];
     assert_eq!(
         Scenario::from_snapshots(&snapshots).set("PEARS\nAPPLES\nPLUMS\n"),
@@ -93,7 +93,7 @@ fn script_that_read_latest_snapshot_can_delete_and_replace() {
 }
 
 #[test]
-fn old_snapshot_is_base_only_for_text_derived_from_it() {
+fn old_snapshot_is_used_as_base_only_for_derived_text() {
     let snapshots = ["# Plan\nWe meet on Monday.\n", "# Plan\nWe meet on Monday.\nBring tea.\n"];
     let later = |seconds| Scenario::from_snapshots(&snapshots).advance(seconds);
     assert_eq!(later(300).set("# Plan\nWe meet on Monday!\n"), "# Plan\nWe meet on Monday!\nBring tea.\n");
@@ -109,7 +109,7 @@ fn last_script_write_wins() {
     for text in ["status: bad\n", "status: good\n", "status: bad\n"] {
         assert_eq!(story.set(text), text);
     }
-    // The script never reads, so it never sees the remark.
+    // The script never reads the document, so it never sees the user's remark.
     story.user_types("status: bad\nWhy?");
     assert_eq!(story.set("status: good\n"), "status: good\nWhy?");
     assert_eq!(story.set("status: fine\n"), "status: fine\nWhy?");
@@ -137,7 +137,7 @@ proptest! {
     }
 
     #[test]
-    fn prepending_a_line_keeps_typed_words_for_any_base(
+    fn prepending_a_line_preserves_typed_words(
         rounds in proptest::collection::vec((0..50_usize, 0..4_usize), 1..12),
         lag in 0..4_usize,
     ) {

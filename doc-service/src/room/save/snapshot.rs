@@ -20,7 +20,7 @@ const DIGEST_FIELD: &str = "snapshot";
 /// The `doc:{ID}:meta` field holding the last log id that the snapshot reflects.
 const SHOWS_FIELD: &str = "shows";
 
-/// Later than every log entry.
+/// A log id greater than that of any entry.
 pub const WHOLE_LOG: LogId = LogId { ms: u64::MAX, sequence: 0 };
 
 /// A point-in-time read of the keys that a save writes.

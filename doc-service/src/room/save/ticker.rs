@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_during_a_save_go_into_the_next() {
+    fn changes_during_a_save_are_included_in_the_next_save() {
         let start = Instant::now();
         let mut ticker = Ticker::new(EVERY, TickOrigin(start));
         ticker.mark_dirty(start);

@@ -45,7 +45,7 @@ use crate::runtime::outbox::{CloseReason, Outbox};
 /// Tick interval while the room is waiting for a client.
 pub(super) const TICK: Duration = Duration::from_millis(100);
 
-/// Tick interval while only half-minute timeouts are pending.
+/// Tick interval while only 30-second timeouts are pending.
 const SLOW_TICK: Duration = Duration::from_secs(5);
 
 /// Actions for the room's driver, in order.
@@ -120,8 +120,8 @@ impl Room {
         }
     }
 
-    /// Creates a room for an unloaded document. Until it is [given](Room::set_document) the document, it only handles
-    /// awareness and full sync requests.
+    /// Creates a room for an unloaded document. Until it is [given](Room::set_document) the document, it only
+    /// handles awareness and full sync requests.
     pub fn from_stored(
         kind: DocumentKind,
         update: &[u8],
@@ -141,7 +141,8 @@ impl Room {
         self.stored.as_ref().map(|stored| stored.update.clone())
     }
 
-    /// Takes the document for use on another thread. The room is unusable until it is [returned](Room::set_document).
+    /// Takes the document for use on another thread. The room is unusable until it is
+    /// [returned](Room::set_document).
     pub fn take_document(&mut self) -> Document {
         let empty = Document::new(self.document.kind(), READ_ONLY_CLIENT);
         std::mem::replace(&mut self.document, empty)
@@ -367,11 +368,11 @@ impl Room {
     pub(super) fn report_sizes(&self) {
         use rustidocs_runtime::sim::report_gauge;
         let (unseen, unsaved) = self.in_flight.pending_counts();
-        report_gauge("edits not seen", unseen);
-        report_gauge("edits not saved", unsaved);
-        report_gauge("clients of a room", self.participants.len());
-        report_gauge("bytes to a client", self.participants.max_outbox_bytes());
-        report_gauge("edits that wait for others", self.document.pending_updates().count());
+        report_gauge("unseen edits", unseen);
+        report_gauge("unsaved edits", unsaved);
+        report_gauge("clients per room", self.participants.len());
+        report_gauge("bytes queued for a client", self.participants.max_outbox_bytes());
+        report_gauge("edits with missing dependencies", self.document.pending_updates().count());
         report_gauge("edits since the last save", self.unlogged.count());
     }
 
@@ -537,10 +538,10 @@ impl Room {
 enum Relay {
     /// The original payload.
     Unchanged,
-    /// This update instead. Clients without the same checks would diverge on the original, or other updates
-    /// were waiting for it.
+    /// Relay this update instead, either because clients without the same checks would diverge on the
+    /// original, or because other updates were waiting for it.
     Instead(Vec<u8>),
-    /// Nothing.
+    /// Do not relay it.
     Nothing,
 }
 

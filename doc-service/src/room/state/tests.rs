@@ -66,7 +66,7 @@ fn on_channel(update: &[u8]) -> Bytes {
 }
 
 #[tokio::test]
-async fn edit_is_applied_and_published_immediately_and_relayed_on_echo() {
+async fn edit_is_relayed_after_it_is_echoed() {
     let (mut room, now) = room();
     let (ana, ben) = (Outbox::new(), Outbox::new());
     let author = room.join(ana.clone(), false).unwrap();
@@ -112,7 +112,7 @@ async fn only_new_part_of_offline_edits_is_published() {
 }
 
 #[tokio::test]
-async fn save_ack_goes_only_to_author_with_clocks_and_count() {
+async fn save_ack_is_sent_only_to_the_author() {
     let (mut room, now) = room();
     let (ana, ben) = (Outbox::new(), Outbox::new());
     let author = room.join(ana.clone(), true).unwrap();
@@ -133,7 +133,7 @@ async fn save_ack_goes_only_to_author_with_clocks_and_count() {
 }
 
 #[tokio::test]
-async fn reader_that_syncs_an_edit_is_warned_once_and_stays_connected() {
+async fn read_only_client_is_warned_once_when_it_sends_an_edit() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     let reader = room.join(outbox.clone(), true).unwrap();
@@ -328,7 +328,7 @@ async fn edit_with_missing_dependency_triggers_log_read() {
 }
 
 #[tokio::test]
-async fn edit_counts_as_unlogged_only_if_a_later_save_misses_it() {
+async fn edit_is_considered_unlogged_only_if_missing_from_a_later_save() {
     let (mut room, now) = room();
     let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| type_text(&ben, letter).update);
@@ -343,7 +343,7 @@ async fn edit_counts_as_unlogged_only_if_a_later_save_misses_it() {
 }
 
 #[tokio::test]
-async fn unloaded_room_sends_stored_bytes_and_has_no_timer() {
+async fn unloaded_room_serves_the_stored_state() {
     let ValidatedEdit { update, saves, .. } = type_text(&Doc::with_client_id(1), "stored");
     let (ana, now) = (Outbox::new(), Instant::now());
     let mut room =
@@ -367,7 +367,7 @@ async fn pending_log_entry_is_not_a_change() {
 }
 
 #[tokio::test]
-async fn impossible_edit_is_not_relayed_and_its_author_is_closed() {
+async fn client_that_sends_an_impossible_edit_is_disconnected() {
     let (mut room, now) = room();
     let (mallory, ana) = (Outbox::new(), Outbox::new());
     let author = room.join(mallory.clone(), false).unwrap();
@@ -425,7 +425,7 @@ async fn full_room_rejects_clients_and_full_document_rejects_edits() {
 }
 
 #[tokio::test]
-async fn first_large_edit_is_fully_accepted_when_two_do_not_fit() {
+async fn first_large_edit_wins_when_only_one_fits() {
     let (mut room, now) = room_with_weight(WEIGHT_MAX - 100_000);
     let outboxes = [Outbox::new(), Outbox::new()];
     let [ana, ben] = outboxes.clone().map(|outbox| room.join(outbox, false).unwrap());

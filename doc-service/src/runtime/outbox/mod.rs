@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn client_that_never_reads_is_closed_and_its_queue_freed() {
+    fn client_that_never_reads_is_disconnected() {
         let outbox = Outbox::new();
         let message = Bytes::from(vec![0; OUTBOX_BYTES_MAX / 4]);
         let pushed = (0..10).take_while(|_| outbox.push(std::slice::from_ref(&message))).count();
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn client_that_keeps_up_is_never_closed() {
+    fn client_that_keeps_up_stays_connected() {
         let outbox = Outbox::new();
         let message = Bytes::from(vec![0; 2 * OUTBOX_BYTES_MAX]);
         for _ in 0..3 {
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn carets_do_not_fill_slow_clients_outbox() {
+    fn caret_updates_do_not_fill_outbox_of_slow_client() {
         let outbox = Outbox::new();
         let picture = "x".repeat(100_000);
         let message = |clock| {

@@ -9,7 +9,7 @@
 //! - [`store`]: the object store. `part`: history parts and their encoding.
 //! - [`archive`]: archives trimmed entries. `upload`: moves them to the store.
 //! - [`timeline`]: all of a document's parts, wherever stored. [`versions`]: the listed positions.
-//! - [`trash`]: deleted documents. [`erasure`]: erases their remains.
+//! - [`trash`]: deleted documents. [`erasure`]: erases their residual data.
 //! - `images`: a text document's images, which share its history's directory and lifetime.
 
 pub mod archive;

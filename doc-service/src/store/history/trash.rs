@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_live_documents_keep_history_after_thirty_days() {
+    async fn history_of_deleted_documents_is_purged_after_thirty_days() {
         let temporary = TestDir::new("trash");
         let node = TestNode::redis(temporary.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();

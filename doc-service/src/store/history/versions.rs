@@ -1,7 +1,8 @@
 //! The positions in a history that are listed as versions.
 //!
-//! They are derived on demand from the entries alone, so nothing must be recorded before a mistake, and every
-//! client's edits count. An explicitly requested version is an entry without an edit: a [`Marker`].
+//! Versions are derived on demand from the entries alone, so nothing has to be recorded in advance to undo a
+//! mistake, and every client's edits count. An explicitly requested version is an entry without an edit: a
+//! [`Marker`].
 
 use std::collections::BTreeMap;
 
@@ -49,10 +50,10 @@ pub struct Marker {
     pub author: Author,
 }
 
-/// Edits undone by a restore or revert. The content they deleted is back.
+/// Edits undone by a restore or revert. The content they deleted has been restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevertedEdits {
-    /// They were made after this time and sequence number.
+    /// The timestamp and sequence number after which the edits were made.
     pub after: (u64, u64),
     /// Their author, or `None` for all.
     pub by: Option<Author>,
@@ -296,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn text_gets_versions_at_pauses_and_before_large_deletions() {
+    fn versions_are_created_at_pauses_and_before_large_deletions() {
         let mut text = TextDocument::new(1).unwrap();
         let mut splice = |deleted, letters: &str| text.splice(0, deleted, letters, 0).unwrap().unwrap();
         let entries = vec![
@@ -316,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn thinning_keeps_named_versions_and_last_of_each_day() {
+    fn pruning_keeps_named_and_daily_versions() {
         let version =
             |(time, reason)| Version { id: String::new(), time, reason, name: None, authors: Vec::new() };
         let all = [
@@ -332,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_precede_but_never_split_sorts_and_row_deletions() {
+    fn versions_are_created_before_sorts_and_row_deletions() {
         let mut sheet = SheetDocument::new(1).unwrap();
         let at = |row, col| Position { row, col };
         let typed = (0..4).flat_map(|row| {

@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn excerpt_is_original_line_around_match() {
+    fn excerpt_shows_the_line_containing_the_match() {
         let text = format!("Decafe\n{} Le Café {}", "é".repeat(50), "x".repeat(200));
         let wanted = format!("…{} Le Café {}…", "é".repeat(36), "x".repeat(95));
         assert_eq!((excerpt(&text, "LE CAFE"), excerpt(&text, "TEA")), (Some(wanted), None));

@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //!
-//! - `metadata_cache`: workspace metadata. `words`: the search index and excerpts.
+//! - `metadata_cache`: workspace metadata. `full_text`: the search index and excerpts.
 //! - [`marks`]: a user's starred and recent documents.
 
 mod full_text;

@@ -58,7 +58,7 @@ pub(super) struct Message {
 enum Member {
     /// A changed document. Each further change postpones it.
     Quiet(Subject),
-    /// The same document. Further changes do not postpone it.
+    /// The debounce deadline for the same document. Further changes do not postpone it.
     Deadline(Subject),
     Message(Message),
 }

@@ -12,7 +12,7 @@ use crate::support::fixture::service_on;
 use crate::support::team::{TestUser, stage};
 use crate::support::tokens::write_keys;
 
-/// Shorter than the interval at which the service notifies without a change.
+/// Shorter than the service's periodic notification interval.
 const DEADLINE: Duration = Duration::from_secs(40);
 
 struct Watcher(WebSocketStream<TcpStream>);
@@ -61,7 +61,7 @@ async fn changes_reach_watchers_on_another_service() {
 }
 
 #[tokio::test]
-async fn guests_watch_only_their_document_until_their_link_is_revoked() {
+async fn guests_can_watch_only_the_shared_document() {
     let (stage, admin) = stage(&[]);
     let [shared, private] = ["Shared", "Private"].map(|title| admin.create_text(title, "text"));
     let guest = admin.create_link(&shared, json!({ "role": "read" }));

@@ -29,7 +29,7 @@ async fn resp_only_client_manages_documents_on_redis() {
 }
 
 #[tokio::test]
-async fn resp_only_client_manages_documents_on_our_nodes() {
+async fn resp_only_client_manages_documents_on_rustidocs_nodes() {
     resp_only_client_manages_documents(ServiceFixture::ours()).await;
 }
 

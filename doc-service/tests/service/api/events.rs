@@ -54,7 +54,7 @@ pub(super) fn create(service: &Service, body: Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn text_events_cross_services_include_authors_and_resume() {
+async fn text_events_are_delivered_across_services() {
     let cluster = Cluster::ours(3, 0);
     let options = write_keys(cluster.dir().path());
     let options = options.each_ref().map(String::as_str);
@@ -124,7 +124,7 @@ async fn plain_websocket_sends_commands_and_receives_computed_values() {
     );
     assert_eq!(
         (&both[1]["author"]["name"], &both[1]["cells"]["Sheet1"]),
-        (&json!("Program"), &json!({ "A1": 3, "B1": 6 }))
+        (&json!("API client"), &json!({ "A1": 3, "B1": 6 }))
     );
     socket
         .send(json!({ "request": 8, "commands": [{ "do": "type", "at": "A1" }] }).to_string().into())

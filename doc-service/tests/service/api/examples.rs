@@ -28,7 +28,10 @@ fn python_example_follows_spreadsheet_across_restart() {
     let printed = ProcessLines::spawn("python3", &[&script, &format!("http://{}", stage.address()), "shop"]);
     assert_eq!([printed.next(), printed.next()], ["Sheet1!A1 = 3", "Sheet1!B1 = 6"]);
     put(&stage, json!([4]));
-    assert_eq!([printed.next(), printed.next()], ["Sheet1!A1 = 4 (Program)", "Sheet1!B1 = 8 (Program)"]);
+    assert_eq!(
+        [printed.next(), printed.next()],
+        ["Sheet1!A1 = 4 (API client)", "Sheet1!B1 = 8 (API client)"]
+    );
     stage.service.kill();
     stage.service.start();
     put(&stage, json!([4, null]));
@@ -36,7 +39,7 @@ fn python_example_follows_spreadsheet_across_restart() {
 }
 
 #[test]
-fn tiptap_example_signs_users_in_and_api_snippet_follows_edits() {
+fn tiptap_example_works_end_to_end() {
     npm::install(&Path::new(EXAMPLES).join("tiptap"));
     let (cluster, port) = (Cluster::ours(3, 0), ports::free_port());
     let [flag, secret, ..] = write_keys(cluster.dir().path());
@@ -56,7 +59,7 @@ fn tiptap_example_signs_users_in_and_api_snippet_follows_edits() {
 }
 
 #[test]
-fn flight_board_updates_and_never_regresses_during_failover() {
+fn flight_board_stays_consistent_during_failover() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 1), &[]);
     let nodes = stage.cluster.addresses();
     let run = |script: &str, option: &str| {

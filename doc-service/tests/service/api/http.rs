@@ -14,7 +14,7 @@ async fn document_crud_works_on_redis() {
 }
 
 #[tokio::test]
-async fn document_crud_works_on_our_nodes() {
+async fn document_crud_works_on_rustidocs_nodes() {
     document_crud_works(ServiceFixture::ours()).await;
 }
 
@@ -53,7 +53,7 @@ async fn document_crud_works(stage: ServiceFixture) {
 }
 
 #[test]
-fn duplicate_create_conflicts_and_health_reports_durability() {
+fn creating_a_duplicate_document_returns_conflict() {
     let stage = ServiceFixture::redis();
     let twice = Some(json!({ "kind": "sheet", "title": "Budget", "id": "budget" }));
     assert_eq!(request(&stage.service, "POST", "/documents", twice.clone()).status, 201);
@@ -180,7 +180,7 @@ async fn open_and_closed_documents_export_as_text_csv_or_json() {
 }
 
 #[test]
-fn help_lists_all_endpoints_and_web_app_sets_csp() {
+fn help_lists_all_endpoints() {
     let stage = ServiceFixture::ours();
     let answer = stage.service.request("GET", "/help", "").unwrap();
     let address = stage.address();

@@ -75,7 +75,7 @@ fn guide_commands_print_documented_output() {
 }
 
 #[tokio::test]
-async fn parsed_and_raw_values_appear_under_api_client_name() {
+async fn written_values_are_attributed_to_the_api_client() {
     let mut stage = setup();
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
     let service = &stage.service;
@@ -83,7 +83,7 @@ async fn parsed_and_raw_values_appear_under_api_client_name() {
     write(service, "shop/values/A2", &[], json!({ "values": [["007", "=A1"]], "raw": true }));
     write(service, "shop/values/C2?locale=de_DE", &[], json!({ "values": [["1,5"]] }));
     ana.wait_text("B1", "$9.00").await;
-    ana.wait("the program", |ana| ana.latest.get("people").is_some_and(|all| all[0]["name"] == "Program"))
+    ana.wait("the program", |ana| ana.latest.get("people").is_some_and(|all| all[0]["name"] == "API client"))
         .await;
     assert_eq!(values(service, "A1:B1?as=shown"), json!([["$4.50", "$9.00"]]));
     assert_eq!(values(service, "A1:B2?as=formulas"), json!([[4.5, "=A1*2"], ["007", "'=A1"]]));
@@ -98,7 +98,7 @@ async fn parsed_and_raw_values_appear_under_api_client_name() {
 }
 
 #[test]
-fn four_writers_on_two_services_lose_no_rows() {
+fn concurrent_appends_across_services_keep_all_rows() {
     let stage = setup();
     let other = service_on(&stage.cluster, &[]);
     let addresses = [stage.address(), other.address()];
@@ -120,7 +120,7 @@ fn four_writers_on_two_services_lose_no_rows() {
 }
 
 #[test]
-fn rejected_request_changes_nothing_and_names_the_field() {
+fn rejected_request_leaves_document_unchanged() {
     let stage = setup();
     let typed = json!({ "do": "type", "at": "A1", "text": "first" });
     let appended = json!({ "do": "append", "text": "first" });
@@ -150,7 +150,7 @@ fn rejected_request_changes_nothing_and_names_the_field() {
 }
 
 #[test]
-fn etag_admits_one_writer_and_idempotency_key_one_write() {
+fn etags_and_idempotency_keys_prevent_duplicate_writes() {
     let stage = setup();
     let services = [&stage.service, &service_on(&stage.cluster, &[])];
     let before = read(services[0], "shop/values/A1");
@@ -171,7 +171,7 @@ fn etag_admits_one_writer_and_idempotency_key_one_write() {
 }
 
 #[tokio::test]
-async fn put_preserves_text_typed_since_client_read() {
+async fn put_preserves_text_typed_since_the_last_read() {
     let stage = setup();
     put(&stage.service, "plan/content", "text/markdown", "# Plan\n\nWe meet on Monday.\n");
     let mut ana = Ws::join(&stage.address(), "plan").await;
@@ -183,7 +183,7 @@ async fn put_preserves_text_typed_since_client_read() {
 }
 
 #[test]
-fn file_upload_replaces_spreadsheet_and_slash_in_id_is_encoded() {
+fn file_upload_replaces_spreadsheet() {
     let (stage, folder) = (setup(), TestDir::new("api"));
     let service = &stage.service;
     write(service, "shop/values/A1", &[], json!({ "values": [[1, 2, 3], [4], [5]] }));

@@ -27,7 +27,7 @@ fn metric(service: &Service, name: &str) -> f64 {
 }
 
 #[tokio::test]
-async fn browser_reader_and_follower_share_one_copy_and_evaluator() {
+async fn all_clients_share_one_replica_and_evaluator() {
     let stage = ServiceFixture::ours();
     let rows: String = (0..500).map(|row| format!("{row},item {row}\n")).collect();
     let address = format!("http://{}/files?id=shop", stage.address());
@@ -65,7 +65,7 @@ fn saves_do_not_recalculate_the_workbook() {
 }
 
 #[tokio::test]
-async fn failed_writes_change_nothing_and_browsers_can_still_undo() {
+async fn failed_writes_preserve_content_and_undo_history() {
     let stage = setup(&["--memory", "16M"]);
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
     ana.type_into("A1", "mine").await;
@@ -133,7 +133,7 @@ fn both_export_routes_return_the_same_bytes() {
 }
 
 #[test]
-fn downloads_have_the_random_values_that_readers_see() {
+fn exported_random_values_match_displayed_ones() {
     let stage = setup(&[]);
     write(&stage.service, "shop/values/A1", &[], json!({ "values": [["=RAND()"]] }));
     let seen = read(&stage.service, "shop/content?as=csv").body;

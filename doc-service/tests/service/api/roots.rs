@@ -68,7 +68,7 @@ async fn spreadsheet_rejects_other_roots_with_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn web_app_reports_other_roots_and_is_editable_after_removal() {
+async fn web_app_is_editable_after_extra_roots_are_removed() {
     let stage = ServiceFixture::ours();
     let mut guest = Ws::join(&stage.address(), "notes").await;
     guest.type_in("mine").await;

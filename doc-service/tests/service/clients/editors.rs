@@ -11,7 +11,7 @@ use crate::support::resp::wait_snapshot;
 use crate::support::yjs::Yjs;
 
 #[test]
-fn client_writing_foreign_types_keeps_collaborating() {
+fn client_can_collaborate_using_unknown_types() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     for document in
@@ -79,7 +79,7 @@ fn rich_text_maps_and_arrays_appear_in_exports_and_snapshot() {
 }
 
 #[test]
-fn keep_deleted_document_can_show_earlier_snapshot() {
+fn retaining_deleted_content_allows_viewing_old_snapshots() {
     let mut stage = ServiceFixture::ours();
     let mut application = Yjs::run(&["applications.mjs", &stage.address()]);
     // This client connects before the document is created.

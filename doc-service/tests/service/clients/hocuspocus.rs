@@ -98,7 +98,7 @@ fn provider_authenticates_and_collaborates_with_y_websocket() {
 }
 
 #[test]
-fn readers_local_edits_are_never_acknowledged_as_saved() {
+fn read_only_edits_are_never_acknowledged_as_saved() {
     let stage = setup();
     let mut ana = open(&stage, &token_with_role("write"), "Ana");
     ana.wait_synced();
@@ -266,7 +266,7 @@ fn stateless_messages_are_rate_and_size_limited() {
 }
 
 #[test]
-fn only_excess_document_is_rejected_and_opens_once_a_slot_frees() {
+fn document_over_the_limit_is_rejected_until_another_closes() {
     let stage = setup();
     let writes = token_with_role("write");
     let mut ben = open(&stage, &writes, "Hello");
@@ -304,8 +304,8 @@ fn provider_refreshes_token_on_request_and_stays_connected() {
     let [mut ana, mut ben, mut cleo, mut dan] = providers;
     let end = seconds_from_now(4);
     let short = token(json!({ "everything": true, "role": "write", "exp": end }));
-    // Ben's function returns a fresh token immediately, Cleo's only after the old one expires. Dan has no
-    // other.
+    // Ben's function returns a fresh token immediately, Cleo's only after the old one expires. Dan never gets
+    // a new one.
     ben.call("tokens", json!({ "first": short, "then": writes, "from": 0 }));
     cleo.call("tokens", json!({ "first": short, "then": writes, "from": end * 1_000 }));
     dan.call("renew", json!({ "token": short }));

@@ -191,7 +191,7 @@ async fn flood_of_mutated_updates_leaves_document_intact() {
 }
 
 #[tokio::test]
-async fn edit_that_may_not_apply_is_not_forwarded() {
+async fn inapplicable_edit_is_not_forwarded() {
     let stage = ServiceFixture::ours();
     let id: DocumentId = "notes".parse().unwrap();
     let mut listener = connect_to_owner(&stage.cluster, "notes");

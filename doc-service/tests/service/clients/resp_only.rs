@@ -17,7 +17,7 @@ async fn unlogged_message_is_relayed_and_snapshotted_on_redis() {
 }
 
 #[tokio::test]
-async fn unlogged_message_is_relayed_and_snapshotted_on_our_nodes() {
+async fn unlogged_message_is_relayed_and_snapshotted_on_rustidocs_nodes() {
     unlogged_message_is_relayed_and_snapshotted(ServiceFixture::ours()).await;
 }
 
@@ -64,7 +64,7 @@ async fn set_command_is_merged_as_edit_on_redis() {
 }
 
 #[tokio::test]
-async fn set_command_is_merged_as_edit_on_our_nodes() {
+async fn set_command_is_merged_as_edit_on_rustidocs_nodes() {
     set_command_is_merged_as_edit(ServiceFixture::on(Cluster::ours(3, 0), &["--idle-after", "100ms"])).await;
 }
 
@@ -105,7 +105,7 @@ async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
 }
 
 #[tokio::test]
-async fn text_unseen_by_script_is_preserved_across_service_restart() {
+async fn concurrent_typing_survives_script_write_across_restart() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "20ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let (mut wire, mut words) = (connect_to_owner(&stage.cluster, "notes"), String::new());
@@ -136,7 +136,7 @@ async fn text_unseen_by_script_is_preserved_across_service_restart() {
 }
 
 #[tokio::test]
-async fn watch_based_counter_loses_no_increment_while_user_types() {
+async fn watch_based_counter_stays_correct_while_user_types() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
     let second = service_on(&stage.cluster, &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
@@ -162,7 +162,7 @@ async fn watch_based_counter_loses_no_increment_while_user_types() {
 }
 
 #[tokio::test]
-async fn invalid_value_is_set_aside_with_reason_and_snapshot_restored() {
+async fn invalid_value_is_replaced_with_the_snapshot() {
     let stage = ServiceFixture::ours();
     let body = json!({ "kind": "sheet", "id": "sums" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(body)).status, 201);

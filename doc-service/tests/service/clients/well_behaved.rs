@@ -29,7 +29,7 @@ fn sees_user(client: &mut Yjs, id: &str, name: &str) -> bool {
 }
 
 #[test]
-fn image_in_presence_and_17_mb_paste_do_not_interrupt_editing() {
+fn large_messages_do_not_interrupt_editing() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "notes"), Yjs::join(&address, "notes"));
@@ -58,7 +58,7 @@ fn image_in_presence_and_17_mb_paste_do_not_interrupt_editing() {
 }
 
 #[test]
-fn oversized_paste_is_rejected_with_reason_and_no_reconnect_loop() {
+fn oversized_paste_does_not_cause_a_reconnect_loop() {
     let stage = ServiceFixture::ours();
     let (mut ana, mut ben) = (Yjs::join(&stage.address(), "notes"), Yjs::join(&stage.address(), "notes"));
     ana.call("paste", json!({ "bytes": LONG_MESSAGE_BYTES_MAX, "end": "" }));
@@ -142,7 +142,7 @@ fn real_world_document_names_are_accepted() {
 }
 
 #[test]
-fn invalid_name_gets_a_reason_instead_of_a_reconnect_loop() {
+fn invalid_name_does_not_cause_a_reconnect_loop() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     let refused = |client: &mut Yjs, word: &str| {
@@ -162,7 +162,7 @@ fn invalid_name_gets_a_reason_instead_of_a_reconnect_loop() {
 
 /// Before 3.1, y-websocket has no final close codes.
 #[test]
-fn always_reconnecting_client_is_throttled_to_every_two_seconds() {
+fn reconnect_loop_is_throttled() {
     let stage = ServiceFixture::ours();
     let mut ana = Yjs::start(&stage.address(), "notes");
     ana.call("returnAlways", json!({}));

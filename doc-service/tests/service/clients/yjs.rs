@@ -17,7 +17,7 @@ fn two_clients_see_each_others_edits_on_redis() {
 }
 
 #[test]
-fn two_clients_see_each_others_edits_on_our_nodes() {
+fn two_clients_see_each_others_edits_on_rustidocs_nodes() {
     two_clients_see_each_others_edits(&ServiceFixture::ours());
 }
 
@@ -81,7 +81,7 @@ fn merges_offline_edits_from_both_clients() {
 }
 
 #[test]
-fn presence_reaches_peers_and_newcomers_until_disconnect() {
+fn presence_is_broadcast_until_client_disconnects() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "people"), Yjs::join(&address, "people"));

@@ -60,7 +60,7 @@ fn suggestion_is_applied_once_and_only_by_a_writer() {
 }
 
 #[test]
-fn threads_track_awaited_replies_and_commands_are_idempotent() {
+fn threads_track_pending_replies() {
     let (_stage, root) = stage(&[]);
     let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.add_member(name, "write"));
     let id = ana.create_text("Plan", "Bring tea.");
@@ -102,7 +102,7 @@ fn threads_track_awaited_replies_and_commands_are_idempotent() {
 }
 
 #[test]
-fn threads_survive_edits_restore_and_trash_but_are_not_copied() {
+fn threads_survive_edits_and_restores() {
     let (_stage, root) = stage(&[]);
     let id = root.create_text("Plan", "We meet on Monday.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
@@ -145,7 +145,7 @@ fn threads_survive_edits_restore_and_trash_but_are_not_copied() {
 }
 
 #[test]
-fn guest_reviews_in_the_browser_even_during_outage() {
+fn guest_can_review_in_the_browser_during_an_outage() {
     let (mut stage, root) = stage(&[]);
     let id = root.create_text("Plan", "We meet on Monday.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));

@@ -127,7 +127,7 @@ fn array_formulas_fill_same_cells_as_libreoffice() {
 }
 
 #[test]
-fn charts_formats_and_lists_reach_libreoffice_or_are_reported_lost() {
+fn export_preserves_features_or_reports_their_loss() {
     let (stage, folder) = (ServiceFixture::ours(), TestDir::new("report"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");
     let report = |command, name| run("/usr/bin/python3", &[script, command, name], folder.path());

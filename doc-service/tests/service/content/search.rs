@@ -40,7 +40,7 @@ fn search_ignores_word_order_and_respects_permissions() {
 }
 
 #[test]
-fn views_are_per_user_and_copies_belong_to_their_creator() {
+fn list_views_are_per_user() {
     let (_stage, root) = stage(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let (plan, diary) = (ana.create_text("Plan", "one"), ana.create_text("Diary", "two"));

@@ -53,7 +53,7 @@ async fn browsers_yjs_client_and_snapshot_agree_on_values() {
 }
 
 #[tokio::test]
-async fn undo_reverts_only_own_action() {
+async fn undo_reverts_only_local_actions() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
@@ -92,7 +92,7 @@ async fn input_follows_its_row_across_concurrent_insert() {
 }
 
 #[tokio::test]
-async fn formula_keeps_intended_cells_across_concurrent_insert() {
+async fn formula_references_survive_concurrent_insert() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
@@ -133,7 +133,7 @@ async fn sort_filter_and_copy_wait_for_recalculation() {
     for (cell, text) in [("A1", "2"), ("A2", "=$C$9"), ("A3", "3")] {
         ana.type_into(cell, text).await;
     }
-    // Still calculating long after the next message.
+    // This formula is still calculating long after the next message arrives.
     let slow = |plus: u8| format!("=SUMPRODUCT(SEQUENCE(50000)*0)+{plus}");
     let table = range("A1", "A3");
     ben.type_into("C9", &slow(9)).await;
@@ -174,7 +174,7 @@ async fn collaborators_see_each_others_selections() {
     let mut yjs = Yjs::join(&address, "budget");
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut people = Vec::new();
-    // More than an ordinary connection may announce.
+    // More users than an ordinary connection can announce.
     for number in 0..20 {
         people.push(Browser::open(&address, "budget", &format!("Person {number}")).await);
     }
@@ -207,7 +207,7 @@ async fn collaborators_see_each_others_selections() {
 }
 
 #[tokio::test]
-async fn copies_moves_and_pastes_cells_including_from_other_apps() {
+async fn cells_can_be_copied_moved_and_pasted() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
@@ -232,7 +232,7 @@ async fn copies_moves_and_pastes_cells_including_from_other_apps() {
 }
 
 #[tokio::test]
-async fn sums_searches_and_fills_selected_cells() {
+async fn selection_supports_sum_search_and_fill() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;

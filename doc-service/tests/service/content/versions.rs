@@ -46,7 +46,7 @@ async fn save(ws: &mut Ws, letters: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn restore_reaches_open_and_offline_clients_even_after_crash() {
+async fn restored_version_reaches_online_and_offline_clients() {
     let (mut stage, root) = stage(&[]);
     let (ana, work) = (root.add_member("Ana", "write"), "A year of work. ".repeat(40));
     let id = ana.create_text("Book", &work);
@@ -106,7 +106,7 @@ fn changes_are_attributed_and_can_be_reverted_per_link() {
 }
 
 #[test]
-fn reverting_user_keeps_text_they_deleted_and_restored() {
+fn reverting_a_user_keeps_text_they_deleted_and_restored() {
     let (_stage, root) = stage(&[]);
     let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
     let named = root.name_version(&id, "First");
@@ -117,7 +117,7 @@ fn reverting_user_keeps_text_they_deleted_and_restored() {
 }
 
 #[test]
-fn spreadsheet_is_versioned_before_sort_and_diffed_by_cell() {
+fn version_is_created_before_sorting_a_spreadsheet() {
     let (_stage, root) = stage(&[]);
     let ben = root.add_member("Ben", "write");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
@@ -199,7 +199,7 @@ fn permanent_deletion_purges_content_from_all_files() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn store_outage_allows_editing_and_deletes_nothing() {
+async fn editing_continues_during_object_store_outage() {
     let folder = TestDir::new("store-away");
     let service = Service::start_standalone(folder.path(), ports::free_port(), &["--save-every", "50ms"]);
     let (user, objects) = (TestUser::admin(&service), folder.path().join("objects"));

@@ -17,7 +17,7 @@ const ROOM: u64 = 128 * 1024;
 const EDIT: usize = 8 * 1024;
 const EDITS: usize = 40;
 
-/// Has Ana fill the disk of the node that owns her document, and waits until the service reports it.
+/// Makes Ana fill the disk of the node that owns her document, and waits until the service reports it.
 async fn fill_disk(stage: &ServiceFixture) -> Ws {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     ana.type_in("before ").await;

@@ -56,7 +56,7 @@ async fn quick_node_restart_keeps_clients_connected_on_redis() {
 }
 
 #[tokio::test]
-async fn quick_node_restart_keeps_clients_connected_on_our_nodes() {
+async fn quick_node_restart_keeps_clients_connected_on_rustidocs_nodes() {
     quick_node_restart_keeps_clients_connected(ServiceFixture::ours()).await;
 }
 

@@ -85,7 +85,7 @@ async fn concurrently_written_state_is_merged_before_replacement() {
 }
 
 #[tokio::test]
-async fn value_adopted_during_save_is_preserved_and_counted_once() {
+async fn external_write_during_save_is_applied_once() {
     let cluster = Cluster::ours(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let sets = async |text: &str| {

@@ -31,7 +31,7 @@ async fn changed_document_is_saved_and_its_log_trimmed() {
 }
 
 #[tokio::test]
-async fn large_state_is_rewritten_only_on_log_gap_growth_or_close() {
+async fn large_state_is_rewritten_only_when_necessary() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "20ms", "--idle-after", "100ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let logged_after = async |ana: &mut Ws, letters: &str| {
@@ -95,7 +95,7 @@ async fn saved_ack_covers_exactly_the_sent_edits_on_redis() {
 }
 
 #[tokio::test]
-async fn saved_ack_covers_exactly_the_sent_edits_on_our_nodes() {
+async fn saved_ack_covers_exactly_the_sent_edits_on_rustidocs_nodes() {
     saved_ack_covers_exactly_the_sent_edits(ServiceFixture::ours()).await;
 }
 
@@ -130,7 +130,7 @@ async fn saved_edits_survive_sigkill_while_typing_on_redis() {
 }
 
 #[tokio::test]
-async fn saved_edits_survive_sigkill_while_typing_on_our_nodes() {
+async fn saved_edits_survive_sigkill_while_typing_on_rustidocs_nodes() {
     saved_edits_survive_sigkill(Cluster::ours(3, 0), "500ms").await;
 }
 
@@ -259,7 +259,7 @@ async fn update_lost_on_channel_is_read_before_log_is_trimmed() {
 }
 
 #[tokio::test]
-async fn state_plus_log_always_contain_all_seen_edits() {
+async fn seen_edits_are_always_in_the_state_or_the_log() {
     // Saves run constantly, so many edits arrive in the middle of a snapshot.
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;

@@ -62,7 +62,7 @@ impl MigrationMethod {
                 let mut source = BlockingConnection::connect(port);
                 let order = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", &last, "NODE", to];
                 assert!(source.call(&order).is_ok());
-                wait::until("the slots have moved", || {
+                wait::until("slot migration completed", || {
                     match source.call(&["CLUSTER", "GETSLOTMIGRATIONS"]) {
                         Value::Array(all) => format!("{:?}", all.last()).contains("success"),
                         other => panic!("{other:?}"),
@@ -98,7 +98,7 @@ async fn slot_migration_is_transparent_on_redis() {
 }
 
 #[tokio::test]
-async fn slot_migration_is_transparent_on_our_nodes() {
+async fn slot_migration_is_transparent_on_rustidocs_nodes() {
     slot_migration_is_transparent(ServiceFixture::ours(), ServerBinary::Ours, MigrationMethod::ByKey).await;
 }
 

@@ -37,7 +37,7 @@ fn read_from_archive(file: &str, ending: &str) -> Vec<u8> {
 }
 
 #[test]
-fn backup_under_load_restores_identically_to_empty_service() {
+fn backup_taken_under_load_can_be_restored() {
     let (old, root) = stage(&[]);
     let (ana, file) =
         (root.add_member("Ana", "write"), old.cluster.dir().path().join("all.zip").display().to_string());

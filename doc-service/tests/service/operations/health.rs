@@ -71,7 +71,7 @@ fn startup_fails_if_server_may_lose_acknowledged_writes() {
 }
 
 #[tokio::test]
-async fn nothing_is_reported_saved_once_a_primary_may_evict() {
+async fn edits_are_not_reported_as_saved_if_eviction_is_enabled() {
     let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     save(&mut ana, "one ").await;
@@ -136,7 +136,7 @@ async fn follows_failover_without_cluster_mode() {
 }
 
 #[tokio::test]
-async fn works_without_config_permission_and_reports_missing_ones() {
+async fn works_without_config_permission() {
     let (mut service, node, _folder) = start_standalone(ServerBinary::Redis, &["--appendonly", "no"]);
     let allow = |right: &str| assert!(node.wire().call(&["ACL", "SETUSER", "default", right]).is_ok());
     allow("-config");
@@ -153,7 +153,7 @@ async fn works_without_config_permission_and_reports_missing_ones() {
 }
 
 #[test]
-fn health_reports_saved_guarantee_for_each_fsync_policy() {
+fn health_reports_durability_for_each_fsync_policy() {
     let (service, node, _folder) = start_standalone(ServerBinary::Redis, &LOG);
     let mut wire = node.wire();
     let server = wire.call(&["INFO", "server"]).as_str().unwrap().to_owned();
@@ -171,7 +171,7 @@ fn health_reports_saved_guarantee_for_each_fsync_policy() {
 }
 
 #[test]
-fn health_waits_for_the_replica_and_leaves_no_key() {
+fn health_check_waits_for_the_replica() {
     // This timeout keeps nodes from being marked as failed.
     let options = [&LOG[..], &["--cluster-node-timeout", "60000"]].concat();
     let stage = ServiceFixture::on(Cluster::with_options(ServerBinary::Ours, 1, 1, &options), &[]);

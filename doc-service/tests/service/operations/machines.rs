@@ -74,7 +74,7 @@ impl Deployment {
                 .unwrap_err()
                 .contains("another machine is already named two.example")
         );
-        team.wait_for_doctor(1, "Two machines keep two copies");
+        team.wait_for_doctor(1, "Two machines provide redundancy");
         team.join(2, 1);
         team.wait_until_safe(2);
         assert_eq!(team.request(2, "GET /documents/old?format=text", None).status, 200);
@@ -282,7 +282,7 @@ fn add_and_remove_machines(team: &mut Deployment) {
     machines[..2].iter().for_each(|machine| team.power_off(*machine));
     for name in &NAMES[..2] {
         let refused = team.servers.try_run(3, &format!("{} --force", remove.replace(NAMES[2], name)));
-        assert!(refused.unwrap_err().contains("slots exist only on"));
+        assert!(refused.unwrap_err().contains("slots are stored only on"));
     }
     team.power_off(3);
     team.servers.map_host_names(&numbers);
@@ -297,7 +297,7 @@ fn add_and_remove_machines(team: &mut Deployment) {
 
     team.servers.try_run(3, &leave).unwrap();
     assert!(team.services[3].take().unwrap().wait().success());
-    team.wait_for_doctor(0, "Two machines keep two copies");
+    team.wait_for_doctor(0, "Two machines provide redundancy");
     team.wait_for_progress("leaving", Some(3));
     assert!(
         team.servers

@@ -30,7 +30,7 @@ fn fragmented_update(number: u64) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn edits_within_limit_persist_and_excess_is_rejected() {
+async fn edits_over_the_memory_limit_are_rejected() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--memory", "64M", "--save-every", "50ms"]);
     let mut guest = Ws::join(&stage.address(), "notes?saved=1").await;
     for number in 0..2 {

@@ -131,7 +131,7 @@ fn check_text(text: &str) -> Result<(), String> {
 }
 
 #[test]
-fn detects_lost_invented_duplicate_and_missing_words() {
+fn detects_lost_duplicated_and_unexpected_words() {
     assert_eq!(check_text("<0.2><0.1>"), Ok(()));
     for (text, says) in [
         ("<0.2>", "1 saved words are lost"),

@@ -20,7 +20,7 @@ const OTHER: u8 = 1;
 const SAVED: usize = 50;
 
 #[test]
-fn only_majority_saves_in_partition_and_all_edits_merge_after() {
+fn edits_merge_after_partition_heals() {
     isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let seed = random_u64();

@@ -84,7 +84,7 @@ fn start_after(command: &str, cluster: &Cluster) -> (Process, String) {
 }
 
 #[tokio::test]
-async fn reader_or_single_writer_cannot_block_other_pastes() {
+async fn one_user_cannot_block_pastes_from_others() {
     let stage = stage();
     let address = stage.address();
     let begin = |role: &str| {
@@ -103,7 +103,7 @@ async fn reader_or_single_writer_cannot_block_other_pastes() {
 }
 
 #[test]
-fn revoked_link_or_single_writer_cannot_block_other_uploads() {
+fn one_user_cannot_block_uploads_from_others() {
     let stage = stage();
     let address = stage.address();
     send_request(&address, "POST", "/documents", Some(json!({ "kind": "text", "id": "plan" })));

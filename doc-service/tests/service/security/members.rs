@@ -18,7 +18,7 @@ fn role(user: &TestUser, id: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn removal_disconnects_member_and_their_links_within_two_seconds() {
+async fn removed_member_is_disconnected_within_two_seconds() {
     let (stage, root) = stage(&[]);
     let other =
         service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
@@ -50,7 +50,7 @@ async fn removal_disconnects_member_and_their_links_within_two_seconds() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn owner_controls_access_and_links_cannot_exceed_creator_role() {
+async fn link_cannot_grant_more_access_than_its_creator_has() {
     let (_stage, root) = stage(&[]);
     let [ana, ben, rita] = [("Ana", "write"), ("Ben", "write"), ("Rita", "read")]
         .map(|(name, role)| root.add_member(name, role));

@@ -19,7 +19,7 @@ print(answer.status, answer.read().decode())
 "#;
 
 #[test]
-fn edits_are_encrypted_between_clients_service_and_nodes() {
+fn all_connections_are_encrypted() {
     let folder = TestDir::new("encrypted");
     let certificates = Certificates::new(folder.path(), "ours");
     let cluster = Cluster::encrypted(3, 0, &certificates);

@@ -27,10 +27,10 @@ export class Threads {
   private wantsAll = false
   /** True if the last read failed or was postponed. */
   private isStale = false
-  /** True once the service rejects the token. Getting a new one requires another visit. */
+  /** True once the service rejects the token. Getting a new one requires a page reload. */
   private isBarred = false
 
-  /** `changed` receives whether the service rejected a command for this document. */
+  /** `changed` is passed a flag indicating whether the service rejected a command for this document. */
   constructor(
     private readonly info: DocumentInfo,
     private readonly me: Session,

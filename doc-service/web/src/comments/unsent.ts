@@ -16,7 +16,7 @@ const STORE = 'comment.'
 export interface UnsentAction {
   document: string
   command: Action & { id: string; name: string }
-  /** The service's rejection reason. A rejected command is kept until the user decides. */
+  /** The service's rejection reason. A rejected command is kept until the user acts on it. */
   refusal?: string
 }
 

@@ -2,11 +2,11 @@
 
 import { NAME_CHARS_MAX } from '../generated/constants'
 import { messages } from '../messages'
-import type { User } from '../user'
 import type { Session } from '../session'
-import { openDialog } from '../ui/dialog'
 import { avatar, showAvatars } from '../ui/avatars'
+import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
+import type { User } from '../user'
 
 /** The button with the avatars. */
 export class UserList {

@@ -154,7 +154,7 @@ async function fetchOrLoadCached(main: HTMLElement, id: string): Promise<(Lookup
       const confirmed = new Promise<void>(confirm => {
         void found.then(now => {
           if (now?.info.created === info.created && now.rights.role === rights.role) confirm()
-          // The journals have the edits.
+          // Unsaved edits are preserved in the journals.
           else location.reload()
         })
       })

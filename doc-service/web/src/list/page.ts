@@ -95,7 +95,7 @@ class List {
   /** Documents available offline during an outage. */
   private available: string[] = []
   private isReading = false
-  /** True if the user is denied list access. Getting a new token requires another visit. */
+  /** True if the user is denied list access. Getting a new token requires a page reload. */
   private isRefused = false
 
   start(): void {

@@ -24,6 +24,6 @@ export function install(): void {
     // If this page was opened offline, the browser's own update check failed.
     await (await serviceWorker.register(`${LIST_PATH}service-worker.js`)).update()
   }
-  // Without a worker, the app works as it does over plain HTTP.
+  // Without a service worker, the app behaves as it does over plain HTTP.
   setTimeout(() => void start().catch(() => {}), START_AFTER_MS)
 }

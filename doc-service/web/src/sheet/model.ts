@@ -80,7 +80,7 @@ export class Model {
   filter: ShownFilter | null = null
   /** Preview of the current drag. */
   preview: Preview = {}
-  /** The service's latest report on the active cell. */
+  /** The latest active cell data from the service. */
   private content: Update['content']
   /** Keyed by `row * SHEET_COLS_MAX + column`. */
   private cells = new Map<number, ShownCell>()
@@ -125,7 +125,7 @@ export class Model {
     return this.cells.get(row * SHEET_COLS_MAX + col)
   }
 
-  /** Selects cells. The service has not reported on them yet. */
+  /** Selects cells. Their details have not arrived from the service yet. */
   select(selection: Selection): void {
     if (String(selection.active) !== String(this.selection.active)) this.more = []
     this.selection = this.displayedSelection(selection)
@@ -142,7 +142,7 @@ export class Model {
     return this.more.map(({ active, extent }) => [this.name(active), this.name(extent)])
   }
 
-  /** The service's report on the active cell, unless it is stale. */
+  /** The active cell data from the service, unless it is stale. */
   get activeContent(): Update['content'] {
     const { content } = this
     return content?.sheet === this.view.sheet && String(content.at) === String(this.selection.active) ? content : undefined

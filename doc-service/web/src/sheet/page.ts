@@ -355,7 +355,7 @@ export class SheetPage {
     this.placeEditor()
   }
 
-  /** Releases keystrokes once the service knows the user's number format. */
+  /** Releases buffered keystrokes once the service has the user's number format. */
   private onReady(): void {
     this.sendSelection()
     void this.answers.all().then(() => {
@@ -464,7 +464,7 @@ export class SheetPage {
     this.answers.wait(first)
   }
 
-  /** Runs a callback once the service has reported on the active cell and all commands. */
+  /** Runs a callback once the active cell has loaded and all commands are acknowledged. */
   private whenLoaded(run: () => void): void {
     runInOrder(() =>
       this.model.activeContent !== undefined && this.connection.pendingCommands.length === 0 ? run() : this.answers.wait(run),
@@ -753,7 +753,7 @@ export class SheetPage {
     const to = (): Selection | null => (altKey ? null : moveSelection(event, this.model, page))
     const move = (): void => this.select(this.tabRun.after(key, this.model.selection.active, to() ?? this.model.selection), true)
     if (way !== null) this.request({ do: 'jump', way, extend: shiftKey })
-    // The last edit may have moved the end.
+    // The last edit may have changed where the data ends.
     else if (key === 'End' && this.connection.pendingCommands.length > 0) this.answers.wait(move)
     else if (to() !== null) move()
     else if (control) {

@@ -1,8 +1,8 @@
 // Status line and header content for a spreadsheet.
 
 import { messages } from '../messages'
-import { createUser, type User } from '../user'
 import type { Session } from '../session'
+import { createUser, type User } from '../user'
 import { explainError } from './formula/errors'
 import { type Model, rectangle } from './model'
 import type { Summary } from './protocol'

@@ -30,7 +30,7 @@ export function showInvitation(invitation: string): void {
     await request('POST', '/session', { body: { invitation }, token: null }).catch((error: RequestError) => {
       throw error.status === 401 ? new Error(words.usedInvitation) : error
     })
-    // They may belong to another member.
+    // The offline copies may belong to another member.
     await deleteCopies()
     location.assign(LIST_PATH)
   })

@@ -6,8 +6,8 @@ import { type EditorView, type LayerMarker, layer, RectangleMarker, ViewPlugin, 
 import type { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import { allUsers, type Peer } from '../collaborators'
-import type { User } from '../user'
 import { h } from '../ui/dom'
+import type { User } from '../user'
 
 /** How long a name is shown after its caret moves, before shrinking to a dot. */
 const NAME_SHOWN_MS = 4_000

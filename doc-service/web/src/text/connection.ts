@@ -194,7 +194,7 @@ export class TextConnection {
     const leftovers = await this.journal.orphanedEdits()
     if (leftovers === null) return
     Y.applyUpdate(this.doc, leftovers.update, LEFTOVERS)
-    // The document may already contain them all, saved or not. An empty update finds out.
+    // The document may already contain all these edits, saved or not. Send an empty update to check.
     this.made++
     this.leftovers = { keys: leftovers.keys, number: this.made }
     if (this.provider.wsconnected) this.markCaughtUp()

@@ -119,7 +119,7 @@ function renumber(view: EditorView, count: number): void {
     open.push({ depth: lead.length, last: number })
     // The following item may have become the first of a nested list, which must start at 1.
     const isOwn = line.number >= first && line.number < first + count + (last === undefined ? 1 : 0)
-    // Unlike two numbers, two whole markers can be told apart if they collide.
+    // Replace the whole marker: two colliding markers can be told apart, but two colliding numbers cannot.
     const [from, insert] = [line.from + lead.length, (number ?? '') + marker.slice(digits.length)]
     if (isOwn && insert !== marker) changes.push({ from, to: from + marker.length, insert })
   }

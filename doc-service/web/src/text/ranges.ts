@@ -8,7 +8,8 @@ import { fill, h, notify } from '../ui/dom'
 import { encode, markdownOf } from './embeds'
 
 /**
- * Its address identifies the first sheet, which is offered in full so that no new or sorted row is missed.
+ * This cell's address identifies the first sheet. The whole sheet is suggested, so that no new or sorted row
+ * is missed.
  */
 const FIRST_CELL = 'A1'
 

@@ -28,7 +28,10 @@ const definitionAt = (text: string): number => {
 /** Longest bare URL that becomes a link. */
 const URL_CHARS_MAX = 2_048
 
-/** After this, a link would be the tail of a longer address. East Asian scripts put no space before a URL. */
+/**
+ * A link that follows one of these characters would be the tail of a longer URL. East Asian scripts put no
+ * space before a URL.
+ */
 const INSIDE_WORD = /(?![\u2e80-\u{10ffff}])[\p{L}\p{N}\\][._+'-]?$/u
 const BARE_URL = /^(?:https?:\/\/|www\.)[\p{L}\p{N}][^\s<>|`[\]"\\]*/u
 const EMAIL = /^[\w.+-]{1,64}@[a-z\d-]*\.[a-z\d.-]*[a-z\d]/i
@@ -37,7 +40,7 @@ const EMAIL = /^[\w.+-]{1,64}@[a-z\d-]*\.[a-z\d.-]*[a-z\d]/i
 function bareLinkLength(text: string): number {
   const url = BARE_URL.exec(text)?.[0]
   if (url === undefined) return EMAIL.exec(text)?.[0].length ?? 0
-  // Part of a URL would lead to the wrong page.
+  // A truncated URL would link to the wrong page.
   if (url.length > URL_CHARS_MAX || /^\\[!-/:-@[-`{-~]/.test(text.slice(url.length))) return 0
   let { length } = url
   let unmatched = url.split(')').length - url.split('(').length

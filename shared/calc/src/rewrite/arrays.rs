@@ -154,7 +154,7 @@ impl Rewriter {
                 return Ok(self.build_call("INDIRECT", &args));
             }
             ("CELL", [Node::StringKind(what), cell @ ..]) if what.eq_ignore_ascii_case("filename") => {
-                // Commonly used to extract the sheet name. A document has no file.
+                // Commonly used to extract the sheet name. Documents have no file name.
                 let sheet = match cell {
                     [Node::ReferenceKind { sheet_index, .. }] => Node::NumberKind(f64::from(sheet_index + 1)),
                     _ => self.build_call("SHEET", cell),

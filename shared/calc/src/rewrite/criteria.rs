@@ -29,7 +29,7 @@ enum Aggregation {
 enum Criterion {
     One(Node),
     Two(Node, Node),
-    /// The first one if a test is true, otherwise the second one.
+    /// Selects the first criterion if a test is true, otherwise the second.
     Either {
         test: Node,
         then: Box<Criterion>,

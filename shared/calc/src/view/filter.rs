@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn shared_filter_applies_to_all_and_shows_new_rows_until_reapplied() {
+    fn shared_filter_shows_new_rows_until_reapplied() {
         let mut fixture = Fixture::new();
         fixture.change_filter(FilterChange::Set(0, Some(Condition::Values(["tea".to_owned()].into())), true));
         let ben = |fixture: &Fixture| {

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn moved_row_leaves_ranges_but_cell_references_follow() {
+    fn cell_references_follow_a_moved_row() {
         let [mut document, _] = two_replicas(&["1\t=A1", "2\t=SUM(A1:A3)", "3", "4", "5"]);
         for (cell, formula) in [("B1", "=A1"), ("B2", "=SUM(A1:A3)")] {
             document.type_into(FIRST_SHEET, at(cell), formula).unwrap();

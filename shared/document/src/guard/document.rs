@@ -125,8 +125,8 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate::Misplaced`] and [`BadUpdate::OutsideSheets`] as described above. Also if the update is
-    /// malformed or exceeds a limit, or if the document is broken.
+    /// [`BadUpdate::Misplaced`] and [`BadUpdate::OutsideSheets`] as described above. Also fails if the update
+    /// is malformed or exceeds a limit, or if the document is broken.
     pub fn accept(&mut self, update: &[u8]) -> Result<ApplyOutcome, BadUpdate> {
         self.apply_within(update, UpdateLimits::UNPUBLISHED)
     }

@@ -159,7 +159,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, max_shrink_iters: 4_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn honest_updates_are_accepted_unaltered_in_any_order(
+    fn valid_updates_are_accepted_in_any_order(
         acts in actions(),
         turns in proptest::collection::vec(any::<Index>(), 80),
     ) {

@@ -197,7 +197,7 @@ fn neighbor_comparisons_stay_within_budget() {
     let mut looks = 100;
     let crowd = (1..100).map(|client| order.insert_entry(&entry(client, 0, None, None), &mut looks));
     let entered = crowd.take_while(Result::is_ok).count();
-    // The first edit needs no comparisons, the second one, the third two.
+    // The first edit needs no comparisons, the second needs one, and the third needs two.
     assert_eq!(entered, 14);
     assert_eq!(order.list(LIST).len(), 14);
 }

@@ -158,7 +158,7 @@ fn edit_and_its_deletions_wait_for_dependencies() {
 }
 
 #[test]
-fn deletion_of_unwritten_edits_stays_pending() {
+fn deletion_of_unknown_edits_stays_pending() {
     let ana = client(1);
     let mut document = Document::new(DocumentKind::Text, 9);
     document.apply(&insert(&ana, 0, "abc")).unwrap();
@@ -241,7 +241,7 @@ fn values_embedded_in_text_have_length_one_and_round_trip() {
 }
 
 #[test]
-fn misplaced_edit_is_rejected_before_publish_and_sanitized_after() {
+fn misplaced_edit_is_rejected_or_sanitized() {
     let mut document = Document::new(DocumentKind::Text, 9);
     document.apply(&insert(&client(1), 0, "abc")).unwrap();
     // It claims "c" as its left neighbor and "a" as its right.
@@ -283,7 +283,7 @@ fn discards_types_nested_too_deeply_across_updates() {
 }
 
 #[test]
-fn rejected_update_leaves_no_trace_and_uses_no_clocks() {
+fn rejected_update_has_no_side_effects() {
     let mut document = Document::new(DocumentKind::Text, 9);
     // The first block is valid. The second client depends on itself via the first.
     let mixed = CraftedUpdate(Vec::new())
@@ -378,7 +378,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn guard_accepts_honest_edits_and_matches_bare_engine(
+    fn guard_matches_unguarded_engine_for_valid_edits(
         edits in proptest::collection::vec((0..3usize, any::<u32>(), 0..4u32, "[a-z😀]{0,4}", any::<bool>()), 1..60),
     ) {
         let people = [client(1), client(2), client(3)];

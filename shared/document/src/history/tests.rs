@@ -52,7 +52,7 @@ fn diff_reports_whole_words_with_authors() {
 proptest! {
     /// Every character is unique, so the expected text follows from who typed and deleted each one.
     #[test]
-    fn revert_leaves_only_other_authors_changes(
+    fn revert_preserves_changes_by_other_authors(
         steps in prop::collection::vec((any::<bool>(), 0..40usize, 0..6usize, 0..5usize), 1..25),
     ) {
         let (mut past, mut letters) = (TrackedDocument::new(), ('\u{1f400}'..).zip('\u{100}'..).flat_map(<[char; 2]>::from));
@@ -109,7 +109,7 @@ fn rich_text_revert_keeps_paragraph_edited_by_others() {
 }
 
 #[test]
-fn restores_real_editor_documents_and_keeps_unchanged_content() {
+fn restores_documents_from_real_editors() {
     for fixture in [
         include_str!("../../fixtures/rich/tiptap.json"),
         include_str!("../../fixtures/rich/blocknote.json"),

@@ -15,9 +15,9 @@
 //!
 //! | editor | reads as | accepts |
 //! |---|---|---|
-//! | Tiptap | y-prosemirror's JSON | StarterKit, tables, images, task lists, and anything it already contains |
-//! | BlockNote | y-prosemirror's JSON | the same, plus BlockNote's default blocks. Blocks get new ids |
-//! | Lexical | JSON with Tiptap's names | the same as Tiptap, without images and custom nodes |
+//! | Tiptap | y-prosemirror's JSON | StarterKit, tables, images, task lists, and anything it already contains
+//! | | BlockNote | y-prosemirror's JSON | the same, plus BlockNote's default blocks. Blocks get new ids | |
+//! Lexical | JSON with Tiptap's names | the same as Tiptap, without images and custom nodes |
 //!
 //! A Yjs document does not include its editor's schema. An editor without the table extension deletes an
 //! appended table.

@@ -173,7 +173,7 @@ fn blocknote_accepts_native_and_tiptap_blocks_with_new_ids() {
 }
 
 #[test]
-fn appends_follow_deleted_blocks_and_merge_with_remote_appends() {
+fn concurrent_appends_are_merged() {
     let mut ours = document_with("root", &[shared_type(XML_TEXT, "paragraph", vec![])]);
     // No blocks; one client; id 1; one range: the paragraph.
     ours.apply(&[&[0, 1, 1, 1, 0, 1]]);
@@ -188,7 +188,7 @@ fn appends_follow_deleted_blocks_and_merge_with_remote_appends() {
 }
 
 #[test]
-fn fragment_named_content_is_rich_text_but_plain_text_is_not() {
+fn content_fragment_is_detected_as_rich_text() {
     let mut text = TextDocument::new(7).unwrap();
     text.splice(0, 0, "letters", 0).unwrap();
     assert_eq!(read(text.document()), Ok(None));

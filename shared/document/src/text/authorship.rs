@@ -25,7 +25,7 @@ impl TextDocument {
     }
 
     /// Checks whether the characters on both sides of `at` were inserted concurrently, so that neither author
-    /// had seen the other's. If so, returns the position that the right one was meant to have.
+    /// had seen the other's. If so, returns the intended position of the right-hand character.
     pub fn collision(&self, at: usize) -> Option<usize> {
         let left = self.id_at(at.checked_sub(1)?)?;
         let right = self.id_at(at).filter(|right| right.client != left.client)?;
@@ -40,8 +40,8 @@ impl TextDocument {
         position.is_some_and(|at| self.id_at(at) != origin)
     }
 
-    /// Returns where the author of a character next to `at` saw its neighbor on one side. Skips text they
-    /// inserted there and later deleted.
+    /// Returns the position of the original neighbor on one side of a character next to `at`, as its author
+    /// saw it. Skips text they inserted there and later deleted.
     fn neighbor(&self, mut id: Id, side: AnchorSide, at: usize) -> Option<usize> {
         for _ in 0..DELETED_MAX {
             let Some(origin) = self.origins(id)?[usize::from(side == AnchorSide::After)] else {

@@ -113,7 +113,7 @@ fn anchor_follows_its_text_and_round_trips_through_json() {
 }
 
 #[test]
-fn half_deleted_surrogate_pair_shows_as_u_fffd_on_both_peers() {
+fn split_surrogate_pair_becomes_a_replacement_character() {
     use yrs::{GetString, Text, Transact, WriteTxn};
     let mut text = new_replicas(1).remove(0);
     let update = text.splice(0, 0, "a😀b", 0).unwrap().unwrap();

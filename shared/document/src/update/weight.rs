@@ -83,7 +83,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn growth_is_an_upper_bound_on_added_weight(
+        fn growth_estimate_is_an_upper_bound(
             splices in proptest::collection::vec((0..40_usize, 0..4_usize, "[ab]{0,6}"), 1..30),
         ) {
             let mut text = TextDocument::new(1 << 52).unwrap();

@@ -20,7 +20,7 @@ fn named_author(name: &str) -> Author {
 }
 
 #[test]
-fn quote_resolves_to_its_own_text_or_nothing() {
+fn quote_never_resolves_to_different_text() {
     for case in include_str!("anchors.tsv").lines().skip(1) {
         let columns: Vec<_> = case.split('\t').skip(1).map(parse_marked).collect();
         let [(first, words), (later, followed), (_, due)] = &columns[..] else { panic!("{case}") };
@@ -58,7 +58,7 @@ fn mentions_match_longest_name_and_ignore_email_addresses() {
 }
 
 #[test]
-fn commenter_cannot_decide_suggestions_or_delete_others_comments() {
+fn commenter_cannot_moderate_threads() {
     let (document, words) = parse_marked("on «Monday»");
     let anchor = CommentAnchor::Text(Locator::new(&document).anchor(words.unwrap()).unwrap().into());
     let run = |id: &str, name, role, known: Option<Thread>, command: Value| {

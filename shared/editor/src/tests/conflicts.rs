@@ -73,7 +73,7 @@ fn conflicting_commands() -> [(Value, Option<DeletedPart>, &'static str); 4] {
 }
 
 #[test]
-fn conflict_reports_location_values_and_authors_until_resolved() {
+fn conflict_is_reported_until_resolved() {
     for (command, deleted, current) in conflicting_commands() {
         let mut users = ana_and_ben();
         users[0].run(json!({"do": "type", "at": "B2", "text": "=B1*5"})).unwrap();
@@ -105,7 +105,7 @@ fn conflict_reports_location_values_and_authors_until_resolved() {
 }
 
 #[test]
-fn stale_command_conflicts_only_with_other_users_values() {
+fn stale_command_conflicts_only_with_remote_values() {
     for command in
         conflicting_commands().into_iter().map(|it| it.0).chain([json!({"do": "clear", "range": "A1:B3"})])
     {
@@ -121,7 +121,7 @@ fn stale_command_conflicts_only_with_other_users_values() {
 }
 
 #[test]
-fn last_text_typed_into_a_deleted_row_is_a_conflict() {
+fn typing_into_a_deleted_row_creates_a_conflict() {
     let mut users = ana_and_ben();
     users[0].user.seen = Some(users[0].document.seen());
     users[1].run(json!({"do": "delete", "range": "A2", "axis": "rows"})).unwrap();
@@ -159,7 +159,7 @@ fn command_resent_after_reconnect_does_not_conflict() {
 }
 
 #[test]
-fn rewritten_formula_is_not_an_entered_value() {
+fn rewritten_formula_is_not_treated_as_user_input() {
     for (command, expected) in [
         (json!({"do": "delete", "range": "B3", "axis": "rows"}), vec![]),
         (json!({"do": "type", "at": "B3", "text": "typed"}), vec!["typed"]),

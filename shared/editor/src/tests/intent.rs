@@ -107,7 +107,7 @@ fn running_total_in_a_deleted_row_causes_no_move_conflict() {
 }
 
 #[test]
-fn concurrent_sorts_moves_insertions_and_deletions_keep_records_and_totals() {
+fn concurrent_structural_edits_preserve_records_and_totals() {
     let pairs = STRUCTURAL.iter().flat_map(|one| STRUCTURAL.map(|other| [*one, other]));
     play_all(pairs.cycle().take(cases(162, 20_000)));
 }
@@ -120,7 +120,7 @@ fn every_command_can_run_concurrently_with_the_others() {
 }
 
 #[test]
-fn several_commands_of_three_offline_users_keep_records_and_totals() {
+fn offline_edits_by_three_users_preserve_records_and_totals() {
     for mut round in rounds_from(0).take(cases(20, 10_000)) {
         round.is_conflict_free = false;
         for _ in 0..2 {

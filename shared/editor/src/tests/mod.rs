@@ -92,7 +92,7 @@ fn command_round_trips_through_json() {
 }
 
 #[test]
-fn reader_changing_shared_filter_gets_a_personal_one() {
+fn filter_changes_by_a_viewer_stay_local() {
     let mut fixture = Fixture::with_rows("n\n1\n2\n3");
     let above = |limit: &str| json!({"do": "table", "what": "condition", "col": 0, "condition": {"greater": limit}, "everybody": true});
     let toggle = json!({"do": "table", "what": "filter", "range": "A1"});
@@ -138,7 +138,7 @@ fn expensive_command_is_rejected_only_in_shared_process() {
 }
 
 #[test]
-fn selection_follows_moved_rows_and_leaves_collapsed_ones() {
+fn selection_follows_moved_rows() {
     let mut fixture = Fixture::with_rows("a\nb\nc\nd");
     let step = |range: &str, back| json!({"do": "table", "what": "move", "range": range, "axis": "rows", "back": back});
     assert_eq!(fixture.run(step("A1", true)), Ok(CommandOutcome::default()), "there is nothing above");
@@ -234,7 +234,7 @@ fn typed_formulas_are_stored_and_calculated() {
 }
 
 #[test]
-fn value_above_total_is_included_and_reported_however_entered() {
+fn total_expands_to_include_value_entered_above_it() {
     for command in [
         json!({"do": "type", "at": "A4", "text": "40"}),
         json!({"do": "paste", "range": "A4", "text": "40.0"}),

@@ -1,5 +1,5 @@
-//! OpenDocument spreadsheets as written by LibreOffice (ODF 1.2). calamine reads values and formulas, `look`
-//! styles, `names` defined names, and `layout` the rest.
+//! OpenDocument spreadsheets as written by LibreOffice (ODF 1.2). calamine reads values and formulas,
+//! `styles` styles, `names` defined names, and `layout` the rest.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::Cursor;

@@ -1,8 +1,9 @@
 //! Text document import and export: Markdown, HTML, docx and archives of notes. Documents are always stored
 //! as Markdown.
 //!
-//! Untrusted input should be read in a separate process: see [`read_documents`](crate::process::read_texts) and
-//! [`read_clipboard`](crate::process::read_clipboard). For the rationale, see `docs/decisions/text-files.md`.
+//! Untrusted input should be read in a separate process: see [`read_documents`](crate::process::read_texts)
+//! and [`read_clipboard`](crate::process::read_clipboard). For the rationale, see
+//! `docs/decisions/text-files.md`.
 //!
 //! # Examples
 //!
@@ -27,7 +28,7 @@
 //! Export:
 //!
 //! - `excerpt`: spreadsheet cells embedded in a document.
-//! - `text`: a document with its embedded images and cells. `pieces`: its parsed Markdown.
+//! - `text`: a document with its embedded images and cells. `tokens`: its parsed Markdown.
 //! - `to_html`: writes HTML. [`flow`]: paragraphs and tables, for docx and printing.
 //! - `archive`: writes zip files.
 

@@ -26,8 +26,8 @@ pub enum EmbedContent {
     Cells(Excerpt),
 }
 
-/// A document to export. The caller fetches everything listed by [`TextExport::embeds`] with the user's permissions
-/// and [adds](TextExport::add) it. Anything missing is counted as lost.
+/// A document to export. The caller fetches everything listed by [`TextExport::embeds`] with the user's
+/// permissions and [adds](TextExport::add) it. Anything missing is counted as lost.
 #[derive(Debug, Clone, Default)]
 pub struct TextExport {
     title: String,

@@ -106,7 +106,7 @@ fn series(series: Node<'_>, group: Node<'_>, globals: &Globals) -> Option<String
         } else if is_literal && *name == "tx" {
             xml.extend(series.text().map(|text| format!("<tx>{text}</tx>")));
         } else if is_literal && *name == "cat" {
-            // Without them, the points would be misplaced.
+            // Without the categories, the points would be misplaced.
             return None;
         }
     }

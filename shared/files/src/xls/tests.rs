@@ -180,7 +180,7 @@ fn drawing_continues_after_an_object_and_its_text() {
 }
 
 #[test]
-fn drawing_is_hidden_only_if_flag_is_set_and_in_use() {
+fn drawing_is_hidden_only_by_a_valid_hidden_flag() {
     let is_hidden = |flags: u32| {
         let (mut drawings, mut parts) =
             (super::drawings::Drawings::default(), super::PackageBuilder::default());

@@ -10,7 +10,7 @@
 //! - `scope`: sheet-scoped names and multi-sheet references. `theme`: colors. `table_styles`: custom table
 //!   styles.
 //! - `drawings` (images, text boxes), `charts`, `tables`, `filters`, `settings` (sheet settings, links),
-//!   `rules` (conditional formats) and `lists` (drop-downs): import and export.
+//!   `rules` (conditional formats) and `validations` (drop-downs): import and export.
 
 mod address;
 mod charts;

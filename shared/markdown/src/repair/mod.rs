@@ -92,7 +92,7 @@ pub fn repair(
     repair.stranded_check_marks();
 
     let (mut splices, mut done) = (tables::plan(document, before, steps, &changes, cause, memory), 0);
-    // Text that was rescued for other users must not disappear with this user's next undo.
+    // Text recovered on behalf of other users must survive this user's next undo.
     let is_own = splices.is_empty() || cause == Cause::Remote;
     splices.extend(repair.splices);
     splices.sort_by_key(|(range, _)| (range.start, range.end));
@@ -395,7 +395,7 @@ impl Repair<'_> {
         } else if [first.mark, second.mark].contains(&FENCE) {
             // A fence is on its own line and cannot move.
         } else if first.mark.starts_with(['*', '~']) && !second.mark.starts_with(['*', '~']) {
-            // Code and links cannot be split, so the other format gives way.
+            // Code and links cannot be split, so they take precedence over the other format.
             self.relocate(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
         } else if first.mark == "`" || !second.mark.starts_with(['*', '~']) {
             let after = first.closer.end + usize::from(self.has(first.closer.end, " "));
@@ -417,7 +417,7 @@ impl Repair<'_> {
         }
     }
 
-    /// Moves a delimiter if it is ours. Otherwise its author does.
+    /// Moves a delimiter if this user inserted it. Otherwise its author's editor moves it.
     fn relocate(&mut self, delimiter: &Range<usize>, to: usize) {
         if self.is_own(delimiter.start) {
             self.splices.push((to..to, self.document.visible().slice(delimiter.clone())));
@@ -425,8 +425,8 @@ impl Repair<'_> {
         }
     }
 
-    /// Returns true if this change made two insertions meet at `at`. After an undo there is no evidence of
-    /// that, so the caller must know that the markup `is_meaningless` as it stands.
+    /// Returns true if this change made two insertions collide at `at`. An undo leaves no trace of a
+    /// collision, so the caller must determine whether the current markup `is_meaningless`.
     fn collides(&self, at: usize, is_meaningless: bool) -> bool {
         match self.cause {
             Cause::Remote | Cause::Reconnect => {
@@ -452,7 +452,7 @@ impl Repair<'_> {
         self.document.visible().slice(at..at + markup.len()) == markup
     }
 
-    /// Returns true if `markup` is at this position and was inserted in one piece.
+    /// Returns true if `markup` is at this position and was inserted as a unit.
     fn has_whole(&self, at: usize, markup: &str) -> bool {
         self.has(at, markup)
             && (at + 1..at + markup.len()).all(|at| self.document.inserted_next(at - 1) == Some(at))

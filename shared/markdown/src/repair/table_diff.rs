@@ -106,7 +106,7 @@ impl Segment<'_> {
         [self.text(|it| it.fate == DiffStatus::Deleted), self.before()].contains(&copy.after())
     }
 
-    /// Returns true if it was deleted from end to end, unlike a cell that only lost its pipe.
+    /// Returns true if it was deleted entirely, unlike a cell that only lost its pipe.
     pub(super) fn is_fully_deleted(self) -> bool {
         self.status() == DiffStatus::Deleted
             && self.0[1..].iter().any(|it| it.fate == DiffStatus::Deleted)

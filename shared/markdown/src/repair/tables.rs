@@ -75,7 +75,7 @@ struct TableRepair<'a> {
     cause: Cause,
     rows: &'a [DiffRow<'a>],
     header: &'a DiffRow<'a>,
-    /// True if this editor also rescues the text of other authors.
+    /// True if this editor also recovers other authors' text.
     rescues_all: bool,
     /// False if all rows are well formed now, so that none can have been stranded.
     is_damaged: bool,
@@ -262,8 +262,8 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Handles text that belongs to a row which was deleted earlier. It arrives after a closing pipe, where
-    /// it would be hidden or break the table.
+    /// Handles text that belongs to a previously deleted row. It ends up after a closing pipe, where it would
+    /// be hidden or break the table.
     fn clear_tail(&mut self, row: &DiffRow<'_>) {
         let Range { start, end } = row.tail.range();
         let is_stranded =
@@ -328,12 +328,12 @@ impl<'a> TableRepair<'a> {
         segment.text(|it| self.is_stranded(it))
     }
 
-    /// Returns a deleted cell without the text that other editors have to rescue.
+    /// Returns a deleted cell without the text that other editors are responsible for recovering.
     fn own_text(&self, cell: Segment<'_>) -> String {
         format!("|{}", Segment(&cell.0[1..]).text(|it| it.fate == Deleted || self.is_stranded(it)))
     }
 
-    /// Returns true if a character in a deleted cell is this editor's to rescue.
+    /// Returns true if this editor is responsible for recovering a character in a deleted cell.
     fn is_stranded(&self, character: &DiffChar) -> bool {
         character.fate == Kept && (self.rescues_all || self.is_own(character.at))
     }

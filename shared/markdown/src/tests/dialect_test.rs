@@ -70,7 +70,7 @@ fn generate_document(seed: u64) -> String {
 }
 
 #[test]
-fn keeps_line_breaks_links_bare_urls_and_ignores_single_tildes() {
+fn dialect_handles_line_breaks_urls_and_tildes() {
     assert_eq!(render_structure("Ana\n1 Main St\nLyon"), "Ana<br></>1 Main St<br></>Lyon");
     assert_eq!(
         render_structure("~one~ (www.a.org/_b_/c)."),

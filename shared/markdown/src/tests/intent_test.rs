@@ -147,7 +147,7 @@ impl Round {
             )
         };
         let views = self.users.iter().map(|it| own_view(it)).collect::<Result<Vec<_>, _>>()?;
-        // Turning something off and on again is a choice too.
+        // Toggling a property off and back on also counts as user intent.
         let halfway =
             self.users.iter().map(|it| own_view(&it[..it.len() / 2])).collect::<Result<Vec<_>, _>>()?;
         let keys: BTreeSet<_> = views.iter().chain([&initial, &actual]).flat_map(Appearance::keys).collect();
@@ -169,7 +169,7 @@ impl Round {
                 .collect();
             let mut meant: Vec<_> = changers
                 .iter()
-                // Undoing a move copies the text of others, who can then no longer undo it.
+                // Undoing a move copies other users' text, so they can no longer undo it.
                 .filter(|it| !self.undoing.contains(it) || cuts > 0 && **it != self.undoing[0])
                 .map(|it| views[*it].get(key))
                 .collect();
@@ -329,7 +329,7 @@ fn round(seed: u64, names: &[&'static str], documents: &[&'static str]) -> Round
     Round { text, users, undoing: if mode == 1 { undoing.to_vec() } else { Vec::new() } }
 }
 
-/// Plays the rounds in both apps. Returns the converged text from Rust and from TypeScript.
+/// Runs the rounds in both apps. Returns the converged text from Rust and from TypeScript.
 fn play_all(rounds: &[Round]) -> Vec<[String; 2]> {
     let inputs = rounds.iter().map(|it| json!({ "text": it.text, "users": it.users, "undoing": it.undoing }));
     let web: Vec<Vec<String>> =
@@ -343,7 +343,7 @@ fn play_all(rounds: &[Round]) -> Vec<[String; 2]> {
 }
 
 #[test]
-fn colliding_markup_is_repaired_and_deliberate_markup_is_not() {
+fn only_conflicting_markup_is_repaired() {
     let at = |at, name, typed: &str| (at, at, name, typed.to_owned());
     let over = |start, end, name, typed: &str| vec![(start, end, name, typed.to_owned())];
     let (rounds, expected): (Vec<_>, Vec<_>) = [
@@ -434,7 +434,7 @@ fn table_commands_keep_every_entry_in_its_row_and_column() {
     check_rounds(&names, &[TABLE], Some(cases(300, 30_000)));
 }
 
-/// Plays `count` rounds in which two users act. Without a count, tries each pair once in each document.
+/// Runs `count` rounds in which two users edit. Without a count, tries each pair once in each document.
 fn check_rounds(names: &[&'static str], documents: &[&'static str], count: Option<usize>) {
     let seeds = 0..if count.is_some() { u64::MAX } else { (names.len().pow(2) * documents.len()) as u64 };
     let rounds: Vec<_> = seeds
@@ -446,7 +446,7 @@ fn check_rounds(names: &[&'static str], documents: &[&'static str], count: Optio
 }
 
 #[test]
-fn colliding_repairs_are_repaired() {
+fn concurrent_repairs_converge() {
     let at = |at, name, typed: &str| (at, at, name, typed.to_owned());
     let rounds = [
         [at(5, "", " w00"), at(5, "deleteColumn", ""), at(33, "rowBelow", " w21")],

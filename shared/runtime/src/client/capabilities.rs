@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn valkey_guarantees_disk_only_with_fsync_always() {
+    fn valkey_is_durable_only_with_fsync_always() {
         let disks = [Some("always"), Some("everysec"), None]
             .map(|it| server(ServerFlavor::Valkey, true, it).disk_guarantee());
         assert_eq!(disks, [DiskGuarantee::Before, DiskGuarantee::SoonAfter, DiskGuarantee::AsConfigured]);
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn only_our_node_guarantees_disk_with_fsync_off() {
+    fn only_rustidocs_node_is_durable_with_fsync_off() {
         assert_eq!(server(ServerFlavor::Ours, true, Some("no")).unsafe_setting, None);
         assert_eq!(
             server(ServerFlavor::Redis, true, Some("no")).unsafe_setting,

@@ -78,7 +78,7 @@ impl Client {
     pub async fn check_settings(&self, key: &str) -> Result<(), ClientError> {
         let core = self.core();
         if let Some(owner) = self.slot_map().owner(shared::slot::Slot::for_key(key.as_bytes())) {
-            // The owner may be down, in which case the write finds its successor.
+            // The owner may be down, in which case the write goes to the new primary.
             let asked = core.capabilities.refresh(core, owner);
             let _ = crate::time::timeout(core.config.connect_deadline, asked).await;
         }

@@ -23,7 +23,7 @@
 //! - `redirect`, [`backoff`]: error reply classification and retry delays.
 //! - `nodes`, `connection`: links to nodes, and the pipelines on them.
 //! - [`subscription`]: channel subscriptions.
-//! - [`fan_out`]: commands sent to every primary. `ask`: one-off commands to one node.
+//! - [`fan_out`]: commands sent to every primary. `admin`: one-off commands to one node.
 //! - [`near_cache`]: values cached in this process until they change.
 //! - [`capabilities`]: capabilities and settings of the primaries. `info`: replies to `INFO`.
 //! - `durability`: the durability guarantee behind *saved*.

@@ -105,7 +105,8 @@ impl Service {
             body.len()
         );
         stream.write_all(request.as_bytes()).ok()?;
-        // With spare capacity, a short response is one read, and so one line of the transcript.
+        // With spare capacity, a short response takes a single read, so it appears as one line in the
+        // transcript.
         let mut answer = Vec::with_capacity(8 * 1024);
         stream.read_to_end(&mut answer).ok()?;
         Some(String::from_utf8_lossy(&answer).into_owned())

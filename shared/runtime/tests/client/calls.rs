@@ -18,7 +18,7 @@ fn set(key: &str, value: &str) -> Command {
 }
 
 #[test]
-fn calls_route_to_key_owner_and_fan_out_reaches_all() {
+fn calls_are_routed_to_the_key_owner() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -62,7 +62,7 @@ fn transaction_is_single_slot_and_atomic() {
 }
 
 #[test]
-fn error_replies_fail_and_cross_slot_keys_are_rejected_locally() {
+fn error_replies_and_cross_slot_keys_return_errors() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -125,7 +125,7 @@ fn calls_wait_for_killed_node_to_restart() {
 }
 
 #[test]
-fn possibly_executed_command_is_not_resent() {
+fn command_with_unknown_outcome_is_not_retried() {
     let folder = TestDir::new("alone");
     let node = TestNode::redis(folder.path(), &[]);
     run(async {

@@ -141,7 +141,7 @@ fn publishes_and_saves_twenty_thousand_edits_quickly() {
 }
 
 #[test]
-fn saved_waits_for_a_replica() {
+fn save_confirmation_waits_for_a_replica() {
     let cluster = Cluster::redis(3, 1);
     run(async {
         let client = client(&cluster).await;
@@ -198,7 +198,7 @@ fn edits_lost_by_killed_primary_are_republished() {
 /// Tests a late barrier. A barrier only covers writes on its own connection; on a new one it would succeed
 /// immediately and prove nothing.
 #[test]
-fn barrier_on_new_connection_confirms_nothing() {
+fn barrier_on_new_connection_does_not_confirm_earlier_edits() {
     let cluster = Cluster::redis(3, 1);
     run(async {
         let client = client(&cluster).await;

@@ -126,7 +126,7 @@ fn wrong_host_certificate_fails_on_both_sides() {
 }
 
 #[test]
-fn client_works_with_third_party_servers_and_ours() {
+fn client_works_with_all_supported_servers() {
     let folder = TestDir::new("rediss");
     let certificates = Certificates::new(folder.path(), "ours");
     let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());

@@ -19,7 +19,7 @@ fn notes() -> DocumentId {
 }
 
 #[test]
-fn client_recognizes_our_nodes_as_a_cluster() {
+fn client_recognizes_rustidocs_nodes_as_a_cluster() {
     let cluster = Cluster::ours(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -35,7 +35,7 @@ fn client_recognizes_our_nodes_as_a_cluster() {
 }
 
 #[test]
-fn saved_waits_until_edits_are_on_the_replica_disk() {
+fn save_confirmation_waits_for_replica_fsync() {
     // With this timeout, no node is marked as failed during the test.
     let options = ["--appendonly", "yes", "--cluster-node-timeout", "60000"];
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
@@ -66,7 +66,7 @@ fn saved_waits_until_edits_are_on_the_replica_disk() {
 }
 
 #[test]
-fn primary_disk_suffices_while_replica_is_down() {
+fn edits_are_saved_while_replica_is_down() {
     let mut cluster = Cluster::ours(3, 1);
     run(async {
         let client = client(&cluster).await;
@@ -147,7 +147,7 @@ fn edits_continue_and_are_saved_across_failover() {
 }
 
 #[test]
-fn edits_are_published_received_and_saved_and_survive_a_kill() {
+fn saved_edits_survive_a_node_crash() {
     let mut cluster = Cluster::ours(3, 0);
     run(async {
         let (writer, reader) = (client(&cluster).await, client(&cluster).await);
@@ -186,7 +186,7 @@ fn edits_are_published_received_and_saved_and_survive_a_kill() {
 /// Tests `appendfsync everysec`: a barrier triggers an fsync immediately instead of waiting for the next
 /// second.
 #[test]
-fn saved_does_not_wait_for_periodic_fsync() {
+fn save_confirmation_does_not_wait_for_periodic_fsync() {
     let folder = TestDir::new("alone");
     let node = TestNode::start_in(
         ServerBinary::Ours,

@@ -17,7 +17,7 @@
 //! | `style` | the text box style, encoded like a cell style |
 //! | `layout` | single-letter flags, see [`DataLayout`] |
 //!
-//! A chart that lacks `kind`, `data` or `at` is ignored. `guess` suggests the initial settings for a new
+//! A chart that lacks `kind`, `data` or `at` is ignored. `suggest` suggests the initial settings for a new
 //! chart.
 
 use std::collections::BTreeMap;

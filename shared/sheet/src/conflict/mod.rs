@@ -1,9 +1,9 @@
 //! Conflicts: entered values that a concurrent edit has replaced or deleted.
 //!
-//! Every local write of a cell also adds a *record* with its value and author, and removes the records that
-//! the author has seen in that cell. A record that remains although its value is not visible is a conflict.
-//! Every replica derives the same list, so none has to witness the collision.
-//! `docs/decisions/conflicts.md` has the reasons and the cost.
+//! Every local write to a cell also adds a *record* with its value and author, and removes the records that
+//! the author has seen in that cell. A remaining record whose value is not visible is a conflict. Every
+//! replica derives the same list, so none has to observe the collision itself. See
+//! `docs/decisions/conflicts.md` for the rationale and cost.
 //!
 //! # Layout
 //!

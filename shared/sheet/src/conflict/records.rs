@@ -82,7 +82,7 @@ pub(crate) struct Records {
     pub(crate) resolved: MapRef,
     values: BTreeMap<RecordKey, Any>,
     batches: BTreeMap<BatchId, RecordBatch>,
-    /// The time of each replica's latest batch.
+    /// The Lamport timestamp of each replica's latest batch.
     latest: BTreeMap<ClientId, u64>,
     stale: Arc<Mutex<UnindexedChanges>>,
     confirmations_changed: Arc<AtomicBool>,
@@ -229,7 +229,7 @@ impl Records {
         self.stale.lock().resolved.contains(record)
     }
 
-    /// Returns the time that a replica's next batch must follow.
+    /// Returns the timestamp that a replica's next batch must exceed.
     pub(super) fn time(&self, client: ClientId) -> u64 {
         // A faulty peer must not exhaust the clock.
         let others = self.latest.values().copied().max().unwrap_or(0).min(u64::MAX / 2);

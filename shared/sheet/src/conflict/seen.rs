@@ -29,7 +29,7 @@ impl SeenToken {
 
     pub(super) fn includes(&self, batch: BatchId) -> bool {
         let latest = self.0.iter().find(|latest| latest.client == batch.client);
-        // Replicas that were left out of a full list wrote no later than its last entry.
+        // If the list is full, any omitted replica last wrote no later than the list's final entry.
         latest.or(self.0.get(REPLICAS_MAX - 1)).is_some_and(|latest| batch.time <= latest.time)
     }
 }

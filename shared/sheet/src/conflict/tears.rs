@@ -388,7 +388,7 @@ fn parse_id(id: &str) -> Option<([&str; 2], (usize, &str))> {
     rest.split_once('/').map(|(clock, range)| ([client, range], (clock.len(), clock)))
 }
 
-/// Lists a range that missed several moves of one client only once, under the first of them.
+/// If a range missed several moves by one client, lists it only once, under the first move.
 fn hide_later_moves(tears: &mut BTreeMap<String, Option<Tear>>) {
     let mut sorted = Vec::from_iter(tears.iter_mut().filter_map(|(id, tear)| Some((parse_id(id)?, tear))));
     sorted.sort_by_key(|(id, _)| *id);
@@ -396,7 +396,7 @@ fn hide_later_moves(tears: &mut BTreeMap<String, Option<Tear>>) {
     groups.flat_map(|group| &mut group[1..]).for_each(|(_, tear)| **tear = None);
 }
 
-/// Returns true if a change may affect anything but the cells that it lists.
+/// Returns true if a change may affect more than the cells it lists.
 fn is_structural(change: &WorkbookChange) -> bool {
     !matches!(
         change,

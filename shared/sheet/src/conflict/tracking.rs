@@ -12,7 +12,7 @@ use crate::{AuthorId, Cell, CellKey, Sheet, SheetDocument, SheetEdit, SheetId, W
 /// The number of writer switches that a replica remembers. Older writes are treated as another user's.
 const TURNS_MAX: usize = 4_096;
 
-/// Larger writes add no records, which could push the edit over its size limit.
+/// Larger writes are not recorded, because the records could push the edit over its size limit.
 const RECORDED_CELLS_MAX: usize = 100_000;
 
 /// The number of concurrent deletions or rewrites of one target that are examined.
@@ -182,8 +182,8 @@ impl SheetDocument {
             replaced.extend(old.into_iter().map(|(record, _)| record.clone()));
             let record = match value {
                 Any::Null if !target.is_cell() => continue,
-                // An empty cell's record names its author in a conflict, and lets the history tell a small
-                // edit from a large one.
+                // An empty cell's record identifies its author in a conflict, and lets the history
+                // distinguish small edits from large ones.
                 Any::Null if rivals.is_empty() && targets.len() > SMALL_EDIT_CELLS => continue,
                 _ if !target.is_cell() => {
                     let batches = BatchId::encode_list(deleted.get(target).into_iter().flatten().copied());
@@ -255,7 +255,8 @@ impl SheetDocument {
         }
     }
 
-    /// Updates the conflicts after a transaction, and adds [`WorkbookChange::Conflicts`] if their list may differ.
+    /// Updates the conflicts after a transaction, and adds [`WorkbookChange::Conflicts`] if their list may
+    /// differ.
     pub(crate) fn update_conflicts(
         &mut self,
         written: Vec<SheetWrites>,
@@ -334,7 +335,7 @@ impl SheetDocument {
         let lists = |value: &Any| {
             let Any::Array(parts) = value else { return false };
             let [batches, Any::Array(beside)] = &parts[..] else { return false };
-            // A concurrent sort can put a different cell in the row from the one the user saw.
+            // After a concurrent sort, the row may contain a different cell than the one the user saw.
             let was_there = match beside.iter().filter_map(as_text).find(|seen| seen.ends_with(column)) {
                 Some(seen) => *seen == **key,
                 None => !matches!(deletion, WriteTarget::Row(deleted) if **deleted != *row),

@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn go_to_resolves_any_sheet_and_names_track_their_cells() {
+    fn named_ranges_track_their_cells() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(Some("Old prices")).unwrap();
         document.name_cells(&second, range("B2", "B4"), "Prices").unwrap();

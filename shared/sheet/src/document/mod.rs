@@ -177,7 +177,7 @@ impl SheetDocument {
         edit.updates.extend(update.into_iter().chain(self.record(&written)?));
         // Undo can restore a range that predates another user's move.
         edit.updates.extend(self.update_tears(&mut changes, self.tracker.kind != WriteKind::Undo)?);
-        // A replica that had only the first one would briefly show a conflict.
+        // A replica that received only the first update would briefly show a conflict.
         edit.merge_updates(first)?;
         self.update_conflicts(written, &mut changes)?;
         edit.changes.extend(changes);

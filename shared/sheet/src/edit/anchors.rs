@@ -1,7 +1,7 @@
 //! Changes the [anchors](crate::grid::anchor) of references, and extends ranges with growth marks.
 //!
-//! Re-anchoring never changes how a formula reads, and concurrent editors write the same text. Tags are not
-//! undone, because other users' marks may depend on them.
+//! Re-anchoring never changes a formula's displayed text, and concurrent editors write the same text. Tags
+//! are not undone, because other users' marks may depend on them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -114,8 +114,8 @@ impl SheetDocument {
         self.without_undo(|document| document.remap_attached(edit, &sheet, &attached, covering))
     }
 
-    /// Stops the formulas in rows that join a table from growing onto their own row. An absolute range in
-    /// another column still means the whole column.
+    /// Prevents ranges in a table's newly added rows from growing to include the formula's own row. An
+    /// absolute range in another column still refers to the whole column.
     pub(super) fn untag_joining_rows(
         &mut self,
         edit: &mut SheetEdit,

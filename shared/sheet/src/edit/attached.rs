@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn undoing_a_move_takes_the_row_back_out_of_the_range() {
+    fn undoing_a_move_removes_the_row_from_the_range() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("C1"), "=COUNTA(A1:A4)").unwrap();
         document.move_dimension(FIRST_SHEET, Axis::Row, 4, 1, 1).unwrap();
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn sort_keeps_rules_charts_lists_and_notes_in_place() {
+    fn sort_does_not_move_attached_objects() {
         let mut document = table();
         let rule = Rule { test: Test::Empty, ..Rule::default() };
         document.add_rule(FIRST_SHEET, range("A2", "A5"), &rule).unwrap();

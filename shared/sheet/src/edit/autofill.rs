@@ -16,8 +16,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if there are too many cells or too much text, [`EditError::Beyond`] if `into`
-    /// reaches outside the sheet, [`EditError::Formula`] if a copied formula is invalid. Also if the sheet
-    /// does not exist or the document is broken.
+    /// reaches outside the sheet, [`EditError::Formula`] if a copied formula is invalid. Also fails if the
+    /// sheet does not exist or the document is broken.
     pub fn autofill(
         &mut self,
         sheet: &str,

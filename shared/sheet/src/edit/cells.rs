@@ -25,7 +25,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if the text is too long, [`EditError::Formula`] if it is an invalid formula,
-    /// [`EditError::Beyond`] if the cell is outside the sheet. Also if the sheet does not exist or the
+    /// [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not exist or the
     /// document is broken.
     pub fn type_into(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
         let was_empty = self.sheet(sheet)?.cell_at(at.row, at.col).is_none();

@@ -173,8 +173,8 @@ impl SheetDocument {
     ///
     /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
     /// a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have moved or changed.
-    /// [`EditError::Filtered`] if a filter hides rows of a cut or of its target. Also if the sheet does not
-    /// exist or the document is broken.
+    /// [`EditError::Filtered`] if a filter hides rows of a cut or of its target. Also fails if the sheet does
+    /// not exist or the document is broken.
     pub fn paste(
         &mut self,
         sheet: &str,
@@ -257,7 +257,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
-    /// a cell has an invalid formula. Also if the sheet does not exist or the document is broken.
+    /// a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
     pub fn paste_text(&mut self, sheet: &str, into: CellRange, text: &str) -> Result<SheetEdit, EditError> {
         let table = PastedTable::from_text(text, self.workbook.input_context())?;
         self.paste_table(sheet, into, &table)
@@ -269,7 +269,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
-    /// a cell has an invalid formula. Also if the sheet does not exist or the document is broken.
+    /// a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
     pub fn paste_html(
         &mut self,
         sheet: &str,

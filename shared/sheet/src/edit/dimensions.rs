@@ -25,8 +25,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Beyond`] if `at` is outside the sheet or content would be pushed out of it,
-    /// [`EditError::TooLarge`] if `count` is too high. Also if the sheet does not exist or the document is
-    /// broken.
+    /// [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does not exist or the document
+    /// is broken.
     pub fn insert_dimension(
         &mut self,
         sheet: &str,
@@ -85,8 +85,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also if the sheet does not
-    /// exist or the document is broken.
+    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also fails if the sheet
+    /// does not exist or the document is broken.
     pub fn delete_dimension(
         &mut self,
         sheet: &str,
@@ -148,8 +148,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many rows or columns to hide in one edit. Also if the sheet
-    /// does not exist or the document is broken.
+    /// [`EditError::TooLarge`] if there are too many rows or columns to hide in one edit. Also fails if the
+    /// sheet does not exist or the document is broken.
     pub fn hide_dimension(
         &mut self,
         sheet: &str,
@@ -177,8 +177,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also if the sheet does not
-    /// exist or the document is broken.
+    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also fails if the sheet
+    /// does not exist or the document is broken.
     pub fn resize_dimension(
         &mut self,
         sheet: &str,
@@ -195,8 +195,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if `count` is more than [`FROZEN_LINES_MAX`]. Also if the sheet does not exist
-    /// or the document is broken.
+    /// [`EditError::TooLarge`] if `count` is more than [`FROZEN_LINES_MAX`]. Also fails if the sheet does not
+    /// exist or the document is broken.
     pub fn freeze_dimension(
         &mut self,
         sheet: &str,

@@ -24,7 +24,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if a condition is too long, or the hidden rows are too many or too scattered.
-    /// Also if the sheet does not exist or the document is broken.
+    /// Also fails if the sheet does not exist or the document is broken.
     pub fn set_shared_filter(
         &mut self,
         sheet: &str,

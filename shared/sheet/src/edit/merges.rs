@@ -19,7 +19,7 @@ impl SheetDocument {
     ///
     /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
     /// many cells, [`EditError::Filtered`] if the kept content must move from or to a row that a filter
-    /// hides. Also if the sheet does not exist or the document is broken.
+    /// hides. Also fails if the sheet does not exist or the document is broken.
     pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         here.key_at(range.last_row, range.last_col).ok_or(EditError::Beyond)?;
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn merge_keeps_first_value_and_hides_nothing() {
+    fn merge_keeps_the_first_value() {
         let mut document = SheetDocument::new(1).unwrap();
         let cells = [("C1", "5"), ("B2", "7"), ("A4", "=C1+1"), ("A5", "=SUM(A1:C2)")];
         document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn merges_never_hide_pasted_cells_or_split_on_row_moves() {
+    fn merged_cells_stay_consistent_after_paste_and_row_move() {
         use crate::Axis;
         let mut document = SheetDocument::new(1).unwrap();
         document.merge(FIRST_SHEET, CellRange::between(at("A1"), at("A4"))).unwrap();
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn merge_concurrent_with_sort_or_edit_hides_nothing() {
+    fn concurrent_merge_does_not_hide_values() {
         let range = |from, to| CellRange::between(at(from), at(to));
         let seen = |document: &SheetDocument| {
             document.workbook().sheet(FIRST_SHEET).unwrap().merges().collect::<Vec<_>>()

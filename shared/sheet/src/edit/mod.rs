@@ -3,19 +3,19 @@
 //!
 //! # Layout
 //!
-//! - `cells`: cell contents. `styles`: cell styles. `inherited`: formula number formats.
+//! - `cells`: cell contents. `styles`: cell styles. `inherited_formats`: formula number formats.
 //! - `formatting`: colors, borders, alignment. `rules`: conditional formats. `merges`: merged cells.
 //! - `dimensions`: rows and columns. `sheets`: sheets. `names`: defined names. `charts`: charts.
 //! - `tables`: creates and expands tables.
 //! - `outline`: row and column groups. `undo`: undoes an action.
 //! - `attached`: objects attached to cells that stay in place during a reordering.
 //! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
-//! - `reorder`: moves rows and columns. `filters`: shared filters. `filling`: autofill.
+//! - `reorder`: moves rows and columns. `filters`: shared filters. `autofill`: autofill.
 //! - `replace`: find and replace. `notes`: cell notes and drop-down lists.
 //! - `relative`: keeps running totals correct through concurrent sorts.
-//! - `clipboard`: copy and paste, including from other apps. `moving`: pastes cut cells.
+//! - `clipboard`: copy and paste, including from other apps. `cut_paste`: pastes cut cells.
 //! - `import`: imports a file into a new document.
-//! - `restore`: restores a version. `reverting`: reverts one author's edits.
+//! - `restore`: restores a version. `revert`: reverts one author's edits.
 
 mod anchors;
 mod attached;

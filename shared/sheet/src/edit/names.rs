@@ -47,8 +47,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range reaches outside the
-    /// sheet, [`EditError::TooLarge`] if there are too many names. Also if the sheet does not exist or the
-    /// document is broken.
+    /// sheet, [`EditError::TooLarge`] if there are too many names. Also fails if the sheet does not exist or
+    /// the document is broken.
     pub fn name_cells(&mut self, sheet: &str, range: CellRange, name: &str) -> Result<SheetEdit, EditError> {
         let stored = formula::reference_to(self.sheet(sheet)?, range, true, true).ok_or(EditError::Beyond)?;
         self.write_name(name, Some(format!("={stored}")))

@@ -17,7 +17,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if the text is too long or there are too many notes, [`EditError::Beyond`] if
-    /// the cell is outside the sheet. Also if the sheet does not exist or the document is broken.
+    /// the cell is outside the sheet. Also fails if the sheet does not exist or the document is broken.
     pub fn write_note(
         &mut self,
         sheet: &str,
@@ -80,8 +80,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Formula`] if `source` is an invalid formula, [`EditError::TooLarge`] if it is too long or
-    /// there are too many lists, [`EditError::Beyond`] if the range reaches outside the sheet. Also if the
-    /// sheet does not exist or the document is broken.
+    /// there are too many lists, [`EditError::Beyond`] if the range reaches outside the sheet. Also fails if
+    /// the sheet does not exist or the document is broken.
     pub fn set_validation(
         &mut self,
         sheet: &str,

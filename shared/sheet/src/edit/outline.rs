@@ -18,7 +18,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Beyond`] if the range is empty or outside the sheet, [`EditError::TooLarge`] if there
-    /// would be too many groups or levels. Also if the sheet does not exist or the document is broken.
+    /// would be too many groups or levels. Also fails if the sheet does not exist or the document is broken.
     pub fn group_dimension(
         &mut self,
         sheet: &str,

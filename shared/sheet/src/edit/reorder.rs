@@ -60,8 +60,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Merged`] if the move would split merged cells, [`EditError::Beyond`] if `to` is outside
-    /// the sheet, [`EditError::TooLarge`] if `count` is too high. Also if the sheet does not exist or the
-    /// document is broken.
+    /// the sheet, [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does not exist or
+    /// the document is broken.
     pub fn move_dimension(
         &mut self,
         sheet: &str,
@@ -335,7 +335,7 @@ fn map_sheet_references(
 struct BlockMove {
     from: Range<usize>,
     to: usize,
-    /// True if an observed range contains all rows that change their position.
+    /// True if an observed range contains every row that changes position.
     is_enclosed: std::cell::Cell<bool>,
     /// True if these rows include the first or last row of such a range.
     reaches_edge: std::cell::Cell<bool>,

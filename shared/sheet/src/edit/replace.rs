@@ -17,8 +17,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if too many cells would change or their text gets too long,
-    /// [`EditError::Formula`] if a formula becomes invalid. Also if the sheet does not exist or the document
-    /// is broken.
+    /// [`EditError::Formula`] if a formula becomes invalid. Also fails if the sheet does not exist or the
+    /// document is broken.
     pub fn replace(&mut self, sheet: &str, replacement: &Replacement) -> Result<SheetEdit, EditError> {
         let Replacement { query, only, cells_max, .. } = replacement;
         let matcher = query.matcher();

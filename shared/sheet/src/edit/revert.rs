@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn revert_removes_only_the_authors_cells_rows_and_sheets() {
+    fn revert_removes_only_changes_by_the_given_author() {
         let steps: [AuthoredStep; 7] = [
             (GUEST, |it| it.type_all(FIRST_SHEET, &[(at(0, 0), ""), (at(0, 1), "99"), (at(1, 1), "99")])),
             (ANA, |it| it.type_into(FIRST_SHEET, at(1, 1), "20")),

@@ -16,7 +16,8 @@ impl SheetDocument {
     ///
     /// [`EditError::Condition`] if the rule is incomplete, [`EditError::Beyond`] if the range reaches outside
     /// the sheet. [`EditError::TooLarge`] if the rule is too long, there are too many rules, or too many
-    /// cells would be searched for duplicates. Also if the sheet does not exist or the document is broken.
+    /// cells would be searched for duplicates. Also fails if the sheet does not exist or the document is
+    /// broken.
     pub fn add_rule(&mut self, sheet: &str, range: CellRange, rule: &Rule) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let corners = here.corners(range, here.growth_tag(range)).ok_or(EditError::Beyond)?;

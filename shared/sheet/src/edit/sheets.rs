@@ -48,7 +48,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Name`] if the name is taken or not allowed. Also if the sheet does not exist or the
+    /// [`EditError::Name`] if the name is taken or not allowed. Also fails if the sheet does not exist or the
     /// document is broken.
     pub fn rename_sheet(&mut self, sheet: &str, name: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
@@ -84,7 +84,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Last`] if it is the only sheet. Also if the sheet does not exist or the document is
+    /// [`EditError::Last`] if it is the only sheet. Also fails if the sheet does not exist or the document is
     /// broken.
     pub fn delete_sheet(&mut self, sheet: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
@@ -98,8 +98,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Last`] if no sheet would be visible. Also if the sheet does not exist or the document is
-    /// broken.
+    /// [`EditError::Last`] if no sheet would be visible. Also fails if the sheet does not exist or the
+    /// document is broken.
     pub fn change_sheet(&mut self, sheet: &str, change: &SheetChange) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let others = self.workbook.sheets().iter().filter(|other| **other.id() != *sheet);

@@ -32,8 +32,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many,
-    /// [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also if the sheet does
-    /// not exist or the document is broken.
+    /// [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also fails if the sheet
+    /// does not exist or the document is broken.
     pub fn sort_rows(
         &mut self,
         sheet: &str,
@@ -212,7 +212,7 @@ fn columns_beside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
 fn shift_with_row(target: &Reference, from: usize, to: usize, rows: &Range<usize>) -> Option<Reference> {
     if let (Some(first), Some(last)) = (target.first.row, target.last.and_then(|last| last.row)) {
         let is_all = first.position <= rows.start && rows.end <= last.position + 1;
-        // A share of all rows must still cover all rows. A running sum has only one `$`.
+        // A percent-of-total formula must still cover all rows. A running sum has only one `$`.
         if is_all && first.absolute == last.absolute {
             return Some(*target);
         }

@@ -14,8 +14,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Table`] if the range has only one row or overlaps another table, [`EditError::TooLarge`]
-    /// if it is too wide or there are too many tables. Also if the sheet does not exist or the document is
-    /// broken.
+    /// if it is too wide or there are too many tables. Also fails if the sheet does not exist or the document
+    /// is broken.
     pub fn create_table(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         self.check_table(sheet, range, "")?;
         let range = self.workbook.without_totals(self.sheet(sheet)?, range);
@@ -80,7 +80,7 @@ impl SheetDocument {
         let last_row = table.data().unwrap_or(table.range).last_row;
         self.write_growth_mark(edit, sheet, &tag, last_row, true)?;
         self.write_table(edit, sheet, table)?;
-        // A mark cannot shorten a chart or a rule.
+        // A growth mark cannot shrink the range of a chart or rule.
         let is_covering = |range: CellRange| range.rows() > 1 && old.is_covered_by(range);
         self.remap_attached(edit, sheet, &attached, |range| {
             is_covering(range).then_some(CellRange { last_row, ..range })
@@ -239,7 +239,8 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Removes the last row from a table if a total was just typed into it. Its label had made it a data row.
+    /// Removes the last row from a table if a total was just typed into it. Typing the total's label had
+    /// turned it into a data row.
     pub(super) fn detach_total_row(
         &mut self,
         edit: &mut SheetEdit,

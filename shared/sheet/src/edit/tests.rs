@@ -54,7 +54,7 @@ impl Fixture {
 }
 
 #[test]
-fn cell_keeps_format_unless_it_misrepresents_the_input() {
+fn cell_keeps_its_format_if_compatible_with_input() {
     for (before, after, shows) in [
         ("$5", "7.25", "$7.25"),
         ("14.05.2026", "2026-02-14", "14.02.2026"),
@@ -105,7 +105,7 @@ fn explicit_format_is_preserved() {
 }
 
 #[test]
-fn reentering_edit_text_changes_nothing() {
+fn reentering_the_same_text_is_a_no_op() {
     for country in ["en_US", "de_DE", "fr_FR", "sv_SE"] {
         let mut fixture = Fixture::new();
         for text in [
@@ -177,7 +177,7 @@ fn copied_formula_survives_row_insert_or_sort_before_paste() {
 }
 
 #[test]
-fn references_follow_cut_cells_and_undo_in_one_step() {
+fn references_follow_cut_cells() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [
@@ -351,7 +351,7 @@ fn cost_of_styling_to_last_row_scales_with_rows_above() {
 }
 
 #[test]
-fn new_header_expands_table_and_first_formula_fills_column() {
+fn typing_a_new_header_expands_the_table() {
     let mut fixture = Fixture::new();
     let cells = |fixture: &Fixture| fixture.document.workbook().listed_names().next().unwrap().1;
     fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\n1\n2\n3").unwrap();
@@ -409,7 +409,7 @@ fn typed_link_gets_a_default_scheme() {
 }
 
 #[test]
-fn charts_grow_with_their_table_and_newest_is_on_top() {
+fn charts_grow_with_their_table() {
     let mut fixture = Fixture::new();
     fixture
         .document
@@ -477,7 +477,7 @@ fn tables_and_charts_exclude_totals_but_not_running_sums() {
 }
 
 #[test]
-fn total_typed_after_its_label_leaves_the_table() {
+fn labeled_total_row_is_excluded_from_the_table() {
     for total in ["=SUM(B2:B4)", "=SUM(Table1[Cost])"] {
         let mut fixture = costs("");
         add_chart_and_table(&mut fixture, "B4");

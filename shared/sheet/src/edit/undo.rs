@@ -155,7 +155,7 @@ impl SheetDocument {
                     let len = writes.len();
                     writes.retain(|write| line(&write.key).is_none_or(|line| !used.contains(&line)));
                     if writes.len() < len {
-                        // A row that stays must also stay in its ranges.
+                        // A row that is kept must also remain in its ranges.
                         writes.retain(|write| !write.key.ends_with(MARK));
                     }
                 }

@@ -150,7 +150,7 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
     let pieces = tokenize(text);
     let locale = &context.locale;
     match pieces[..] {
-        // Czechs write 14. 2. 2026, Croats 14.2.2026. and Hungarians 2026. 02. 14.
+        // Czech uses 14. 2. 2026, Croatian 14.2.2026. and Hungarian 2026. 02. 14.
         [Number(one), Between(sign), Number(two), Between(again), Number(three), ref end @ ..]
             if sign == again
                 && (end.is_empty() || *end == [Between(".")] && one.len().max(three.len()) == 4) =>
@@ -198,7 +198,7 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
                 DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
             finish(&written, DateOrder::MonthDayYear, " ", context)
         }
-        // Feb 14; `Sep-2` is a gene.
+        // Feb 14; `Sep-2` is a gene name.
         [Word(month), Between(" " | ". "), Number(day)]
             if day.len() <= 2 && locale.order == DateOrder::MonthDayYear =>
         {

@@ -244,7 +244,7 @@ fn one_amount_disambiguates_the_rest_of_its_column() {
 }
 
 #[test]
-fn edit_text_uses_input_notation() {
+fn cell_editor_shows_values_in_input_notation() {
     for (country, number, format, wanted) in [
         ("en_US", 46067.0, Some("dd.mm.yyyy"), "02/14/2026"),
         ("en_US", 46067.0, Some("yyyy-mm-dd"), "2026-02-14"),

@@ -11,7 +11,8 @@ use super::FormulaError;
 ///
 /// # Errors
 ///
-/// [`FormulaError::TooLong`] if it has more than [`FORMULA_BYTES_MAX`] bytes, and the errors of [`check_nesting`].
+/// [`FormulaError::TooLong`] if it has more than [`FORMULA_BYTES_MAX`] bytes, and the errors of
+/// [`check_nesting`].
 pub fn check(formula: &str) -> Result<usize, FormulaError> {
     if formula.len() > FORMULA_BYTES_MAX {
         return Err(FormulaError::TooLong);

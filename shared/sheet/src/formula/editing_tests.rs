@@ -8,7 +8,7 @@ use crate::grid::address::{cell_name, parse_cell};
 use crate::{SheetDocument, Workbook};
 
 #[test]
-fn formula_editing_matches_the_shared_cases() {
+fn formula_editing_matches_shared_fixtures() {
     let mut document = SheetDocument::new(7).unwrap();
     for name in ["Q 1", "Bob's", "2026", "Año"] {
         document.add_sheet(Some(name)).unwrap();

@@ -111,7 +111,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_sorts_never_lose_a_row_or_touch_other_slots(
+        fn arbitrary_sorts_only_permute_the_sorted_rows(
             sorts in vec((vec(0..9u32, 0..12), vec(0..9u32, 0..12)), 1..5),
         ) {
             let mut current = Permutation::default();

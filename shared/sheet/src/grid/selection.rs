@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn shift_extends_and_keeps_the_active_cell() {
+    fn shift_extends_selection_without_moving_active_cell() {
         let selection = Selection::cell(at(3, 3)).move_by(Direction::Up, 2, true, SIZE);
         assert_eq!((selection.active, selection.rows(), selection.cols()), (at(3, 3), 1..=3, 3..=3));
         assert!(selection.contains(at(2, 3)) && !selection.contains(at(2, 2)));

@@ -28,7 +28,7 @@ const REPLICAS: [usize; 4] = [0, 1, 2, 2];
 /// Maximum number of sheets that users add.
 const SHEETS: usize = 4;
 
-/// A user action: an [`SheetAction`], or one that the apps compose from several calls.
+/// A user action: a [`SheetAction`], or one that the apps compose from several calls.
 #[derive(Debug, Clone)]
 enum UserAction {
     Does(SheetAction),

@@ -231,7 +231,7 @@ fn rows_appended_by_older_clients_match_implied_rows() {
 }
 
 #[test]
-fn whole_columns_rows_and_sheets_are_restyled_with_a_few_bytes() {
+fn styling_whole_rows_or_columns_produces_small_updates() {
     let mut all = new_replicas(1);
     let (rows, cols) = (shared::limits::SHEET_ROWS_MAX - 1, shared::limits::SHEET_COLS_MAX - 1);
     all[0].restyle(FIRST_SHEET, range(3, 0, 3, 1), |style| style.italic = true).unwrap();
@@ -264,7 +264,7 @@ fn whole_columns_rows_and_sheets_are_restyled_with_a_few_bytes() {
 }
 
 #[test]
-fn delete_and_hide_are_compact_and_dangling_refs_show_errors() {
+fn deleting_and_hiding_produce_small_updates() {
     let mut all = new_replicas(1);
     let document = &mut all[0];
     document

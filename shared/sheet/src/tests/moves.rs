@@ -34,7 +34,7 @@ fn total(user: &SheetDocument) -> String {
 }
 
 #[test]
-fn range_concurrent_with_move_is_correct_or_restorable() {
+fn range_broken_by_concurrent_move_can_be_restored() {
     for (axis, (from, count, to)) in AXES.into_iter().flat_map(|axis| all_moves().map(move |it| (axis, it))) {
         let (mut all, mut alone) = (new_replicas(2), SheetDocument::new(1).unwrap());
         for user in [&mut all[0], &mut alone] {
@@ -51,7 +51,7 @@ fn range_concurrent_with_move_is_correct_or_restorable() {
 }
 
 #[test]
-fn torn_range_stays_listed_until_resolved() {
+fn broken_range_is_reported_until_resolved() {
     let mut all = users_with("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 1).unwrap();
     all[1].type_into(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
@@ -71,7 +71,7 @@ fn torn_range_stays_listed_until_resolved() {
 }
 
 #[test]
-fn range_written_after_move_conflicts_only_with_its_undo() {
+fn undoing_a_move_conflicts_with_later_range() {
     let mut all = users_with("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap();
     sync_all(&mut all);
@@ -84,7 +84,7 @@ fn range_written_after_move_conflicts_only_with_its_undo() {
 }
 
 #[test]
-fn two_moves_never_silently_drop_or_add_unmoved_column() {
+fn concurrent_moves_never_silently_change_a_range() {
     let pairs = all_moves().flat_map(|one| all_moves().map(move |other| [one, other]));
     for moves in pairs.step_by(rustidocs_runtime::testing::cases(13, 1)) {
         let mut all = users_with("0\t1\t2\t3\t4\t5\t6");
@@ -110,7 +110,7 @@ fn two_moves_never_silently_drop_or_add_unmoved_column() {
 }
 
 #[test]
-fn row_added_during_table_move_is_a_conflict() {
+fn adding_a_row_during_table_move_creates_a_conflict() {
     for (row, is_inserted) in [(2, true), (3, true), (3, false)] {
         let mut all = users_with("price\n1\n2");
         all[0].create_table(FIRST_SHEET, range(0, 0, 2, 0)).unwrap();
@@ -123,7 +123,7 @@ fn row_added_during_table_move_is_a_conflict() {
 }
 
 #[test]
-fn single_user_moves_edits_and_undos_cause_no_conflicts() {
+fn moves_by_a_single_user_never_conflict() {
     let moves = Vec::from_iter(all_moves());
     for seed in 0..rustidocs_runtime::testing::cases(40, 2_000) {
         let (mut all, mut random) = (new_replicas(1), rustidocs_runtime::rng::Rng::from_seed(seed));
@@ -157,7 +157,7 @@ fn row_move_preserves_rolling_sums_and_closing_balance() {
 }
 
 #[test]
-fn row_moved_in_several_steps_is_one_conflict() {
+fn row_moved_repeatedly_creates_only_one_conflict() {
     for keep in [ConflictSide::Lost, ConflictSide::Current] {
         let mut all = users_with("1\n2\n3\n4");
         (0..2).for_each(|row| _ = all[0].move_dimension(FIRST_SHEET, Axis::Row, row, 1, row + 2).unwrap());

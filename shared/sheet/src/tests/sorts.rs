@@ -27,7 +27,7 @@ fn sort(user: &mut SheetDocument, last_col: usize, order: [usize; 3]) -> SheetEd
 }
 
 #[test]
-fn cells_beside_a_sort_stay_put_under_concurrent_edits() {
+fn sort_does_not_move_adjacent_cells_during_concurrent_edits() {
     let mut all = users_with("c\tx\na\ty\nb\tz");
     sort(&mut all[0], 0, [1, 2, 0]);
     all[1]
@@ -79,7 +79,7 @@ fn running_total_can_be_filled_down_during_a_sort() {
 }
 
 #[test]
-fn total_drops_the_row_moved_away_during_a_sort() {
+fn total_excludes_row_moved_out_during_a_sort() {
     let mut all = users_with("3\n1\n2\n=SUM(A1:A3)");
     sort(&mut all[0], 0, [2, 1, 0]);
     all[1].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 4).unwrap();
@@ -87,7 +87,7 @@ fn total_drops_the_row_moved_away_during_a_sort() {
 }
 
 #[test]
-fn checkpoints_bound_the_log_and_can_be_undone() {
+fn checkpoints_limit_the_size_of_the_sort_log() {
     let mut all = users_with("c\tx\na\ty\nb\tz");
     all[1].type_into(FIRST_SHEET, at(0, 1), "offline").unwrap();
     (0..70).for_each(|_| _ = sort(&mut all[0], 0, [1, 2, 0]));
@@ -140,7 +140,7 @@ fn users_with_table(rows: &str) -> Vec<SheetDocument> {
 }
 
 #[test]
-fn formula_joining_a_table_does_not_grow_onto_its_own_row() {
+fn formula_added_to_a_table_does_not_reference_its_own_row() {
     let mut all = users_with_table("a\tb\n1\t1\n2\t2");
     all[0]
         .type_all(FIRST_SHEET, &[(at(3, 0), "3"), (at(3, 1), "=COUNTIF(A2:A3,A4)/SUM($A$2:$A$3)")])

@@ -107,7 +107,7 @@ fn undo_keeps_new_sheet_with_remote_content() {
 }
 
 #[test]
-fn undo_keeps_sort_after_remote_sort_or_unsafe_row_deletion() {
+fn sort_is_not_undone_after_conflicting_remote_edit() {
     let sort = |order: [usize; 4]| SheetAction::Sort(range(0, 0, 3, 0), order.to_vec());
     let beside = SheetAction::Delete(DimensionRange { axis: Axis::Row, at: 0, count: 1 });
     for (table, other) in [("d\nc\nb\na", sort([1, 0, 2, 3])), ("d\t\tx\nc\nb\na\t\ty", beside)] {
@@ -121,7 +121,7 @@ fn undo_keeps_sort_after_remote_sort_or_unsafe_row_deletion() {
 }
 
 #[test]
-fn undo_keeps_sort_after_enclosing_or_concurrent_sort() {
+fn sort_is_not_undone_after_overlapping_sort() {
     let mut all = with_column("a\nc\nb\ne\nd");
     act(&mut all, ANA, SheetAction::Sort(range(1, 0, 2, 0), vec![2, 1]));
     act(&mut all, BEN, SheetAction::Sort(range(0, 0, 4, 0), vec![0, 1, 2, 4, 3]));
@@ -134,7 +134,7 @@ fn undo_keeps_sort_after_enclosing_or_concurrent_sort() {
 }
 
 #[test]
-fn undo_keeps_move_if_source_cell_was_filled_remotely() {
+fn move_is_not_undone_if_source_cell_was_filled_remotely() {
     let mut all = with_column("100");
     let cut = all[ANA].cut(FIRST_SHEET, range(0, 0, 0, 0)).unwrap();
     all[ANA].paste(FIRST_SHEET, range(2, 0, 2, 0), &cut).unwrap();

@@ -53,13 +53,13 @@ impl ShardVotes {
 /// Only a copy with all saved writes is elected. Nothing is saved in an old term.
 pub const KEPT: &str = "a primary has all saved writes";
 /// At most one copy per shard can reply on its own.
-pub const ALONE: &str = "only one copy answers alone";
+pub const ALONE: &str = "only one copy replies without a quorum";
 /// At most one copy of a shard is elected in an epoch.
 pub const ONE: &str = "one primary per epoch";
 /// Goal: a new primary inherited its shard's vote and used it to elect a candidate.
 pub const SUCCESSOR_VOTES: &str = "a successor votes";
 /// Goal: a candidate was elected after an earlier vote for another candidate failed.
-pub const AFTER_VAIN_VOTE: &str = "an election after a vote in vain";
+pub const AFTER_VAIN_VOTE: &str = "an election follows an unsuccessful vote";
 
 impl Model for ShardVotes {
     type State = ElectionState;

@@ -261,7 +261,7 @@ fn observe_election(node: &mut ModelNode, shard: usize, epoch: u8, own: bool) {
     if !own {
         return node.elections[shard].observe_term(epoch);
     }
-    // The new primary now has what this node knew as a voter.
+    // The new primary has now inherited this node's voter state.
     end_candidacy(node);
     node.role = ShardRole::Follows;
     node.elections = Default::default();
@@ -272,7 +272,7 @@ fn observe_election(node: &mut ModelNode, shard: usize, epoch: u8, own: bool) {
 fn propose(state: &mut ElectionState, at: usize, with: bool) {
     state.changes += 1;
     if with {
-        // The replica has everything. From now on the primary waits for it.
+        // The replica has caught up. From now on, the primary waits for it.
         state.lacks &= !bit(other_copy(at));
     }
     let node = &mut state.nodes[at];

@@ -8,7 +8,7 @@ const THREE_SHARDS: ShardVotes =
     ShardVotes { candidacies: 2, changes: 1, resigns: 0, lease: false, fault: None };
 
 #[test]
-fn holds_when_voters_are_replaced() {
+fn invariants_hold_when_voters_are_replaced() {
     assert_holds(
         "three shards, two candidacies",
         ShardVotes { resigns: 1, ..THREE_SHARDS },
@@ -17,7 +17,7 @@ fn holds_when_voters_are_replaced() {
 }
 
 #[test]
-fn holds_when_voters_are_replaced_during_leases() {
+fn invariants_hold_when_voters_are_replaced_during_leases() {
     assert_holds(
         "three shards, two candidacies, leases",
         ShardVotes { changes: 0, lease: true, ..THREE_SHARDS },

@@ -23,7 +23,7 @@ fn verify_words(authors: &Authors, text: &str) -> Result<usize, String> {
     let words = Authors::parse_words(text)?;
     let held: BTreeSet<(usize, usize)> = words.iter().copied().collect();
     if held.len() != words.len() {
-        return Err(format!("a word is there twice: {text}"));
+        return Err(format!("duplicate word: {text}"));
     }
     for (author, known) in authors.authors.iter().enumerate() {
         let own: Vec<usize> = words.iter().filter(|word| word.0 == author).map(|word| word.1).collect();
@@ -31,13 +31,10 @@ fn verify_words(authors: &Authors, text: &str) -> Result<usize, String> {
             return Err(format!("words of author {author} are out of order: {own:?}"));
         }
         if let Some(lost) = (1..=known.saved).find(|number| !held.contains(&(author, *number))) {
-            return Err(format!("word {lost} of author {author} is lost, and {} were saved", known.saved));
+            return Err(format!("word {lost} by author {author} was lost ({} were saved)", known.saved));
         }
         if let Some(lost) = (1..=known.kept).find(|number| !held.contains(&(author, *number))) {
-            return Err(format!(
-                "word {lost} of author {author} is lost, and {} were in journals",
-                known.kept
-            ));
+            return Err(format!("word {lost} by author {author} was lost ({} were journaled)", known.kept));
         }
     }
     let typed = |author: usize| authors.authors.get(author).map_or(0, |author| author.words());

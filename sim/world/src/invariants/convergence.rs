@@ -59,21 +59,23 @@ pub(crate) async fn check(world: &Rc<World>) -> Option<String> {
                 let held: BTreeSet<&str> = words(reading).collect();
                 let missing: Vec<&&str> = all.difference(&held).take(MISSING_MAX).collect();
                 let found = match reading {
-                    None => "is not done".to_owned(),
-                    Some(_) => format!("has {} of {} words and lacks {missing:?}", held.len(), all.len()),
+                    None => "has not finished".to_owned(),
+                    Some(_) => {
+                        format!("has {} of {} words and is missing {missing:?}", held.len(), all.len())
+                    }
                 };
-                world.report_failure(format!("{TIMEOUT:?} after all was mended {who} {found}"));
+                world.report_failure(format!("{TIMEOUT:?} after all faults were cleared, {who} {found}"));
             }
             None
         }
     }
 }
 
-/// Has the script write while no user is typing. All copies must then match what it wrote.
+/// Makes the script write while no user is typing. All copies must then match what it wrote.
 pub(crate) async fn check_set(world: &Rc<World>) {
     let Some(written) = Script::new(Rc::clone(world)).update_markers(0).await else { return };
     if let Some(text) = check(world).await.filter(|text| *text != written) {
-        world.report_failure(format!("the script wrote {written:?}, and the document is {text:?}"));
+        world.report_failure(format!("the script wrote {written:?}, but the document is {text:?}"));
     }
 }
 
@@ -93,8 +95,8 @@ async fn read_all_copies(world: &World, client: &Client) -> Vec<(String, Option<
         let read = timeout(READING, read_over_http(&service.name, world.document.as_str())).await;
         readings.push((service.name.clone(), read.ok().flatten()));
     }
-    readings.push(("who reads state and log".to_owned(), read_stored(world, client).await));
-    readings.push(("who reads the snapshot".to_owned(), snapshot(world, client).await));
+    readings.push(("the state and log reader".to_owned(), read_stored(world, client).await));
+    readings.push(("the snapshot reader".to_owned(), snapshot(world, client).await));
     readings
 }
 

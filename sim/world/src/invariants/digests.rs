@@ -25,7 +25,7 @@ impl DigestChecker {
         world.count_by("digests compared", now.checked - self.checked);
         if now.differed > self.differed {
             let differ = now.differed - self.differed;
-            world.report_failure(format!("{name}: {differ} slots differ from what its primary holds"));
+            world.report_failure(format!("{name}: {differ} slots differ from the primary"));
         }
         *self = now;
     }

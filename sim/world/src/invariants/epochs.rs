@@ -42,7 +42,7 @@ impl Epochs {
     fn check_monotonic(&mut self, world: &World, node: &str, what: String, now: (u64, u64)) {
         let seen = self.seen.entry((node.to_owned(), what.clone())).or_default();
         if now < *seen {
-            world.report_failure(format!("{node}: {what} went back from {seen:?} to {now:?}"));
+            world.report_failure(format!("{node}: {what} regressed from {seen:?} to {now:?}"));
         }
         *seen = now;
     }

@@ -1,8 +1,8 @@
 //! Without faults, every word promptly reaches every desktop app, even if nothing is typed after it.
 //!
-//! A lost message is detected when its author's next one arrives, so only an author's last message can stay
-//! lost. Here every message is a last one: each author types one word, then waits until every app shows all
-//! of them.
+//! A lost message is detected when its author's next one arrives, so only the loss of an author's last
+//! message can go undetected. Here every message is the last: each author types one word, then waits until
+//! every app shows all of them.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ const ROUNDS: u32 = 40;
 const LAG_MAX: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(5);
 
-/// Has all authors type in rounds and checks their apps. Returns false if any app is missing a word.
+/// Makes all authors type in rounds and checks their apps. Returns false if any app is missing a word.
 pub(crate) async fn check(world: &Rc<World>) -> bool {
     for _ in 0..ROUNDS {
         world.round.set(world.round.get() + 1);
@@ -33,7 +33,7 @@ pub(crate) async fn check(world: &Rc<World>) -> bool {
                     last_words(world).filter(|word| !text.contains(word.as_str())).collect();
                 if !lacks.is_empty() {
                     world.report_failure(format!(
-                        "{LAG_MAX:?} after they were typed {} does not show {lacks:?}",
+                        "{} is still missing {lacks:?} {LAG_MAX:?} after they were typed",
                         desk.computer.name
                     ));
                 }

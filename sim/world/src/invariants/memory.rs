@@ -23,24 +23,24 @@ const AT_REST: [(&str, usize); 20] = [
     // partition. Each of the roughly 40 clients may therefore have a second connection.
     ("clients", 80),
     ("blocked clients", 0),
-    ("bytes to a subscriber", 0),
+    ("bytes queued for a subscriber", 0),
     ("links", 4 * NODES),
     // A ping that was just sent.
-    ("bytes to a node", 64 * 1024),
-    ("bytes not written", 64 * 1024),
+    ("bytes queued for a node", 64 * 1024),
+    ("unwritten bytes", 64 * 1024),
     ("slot migrations", TRANSFERS_SHOWN_MAX),
-    ("transfers that are driven", 0),
-    ("transfers that are refused", TRANSFERS_SHOWN_MAX),
+    ("active transfers", 0),
+    ("rejected transfers", TRANSFERS_SHOWN_MAX),
     ("forgotten nodes", 0),
     ("orphans", 0),
-    ("copies that join", 0),
-    ("edits not seen", 0),
-    ("edits not saved", 0),
-    ("clients of a room", DESKS),
-    ("bytes to a client", 0),
-    ("edits that wait for others", 0),
+    ("joining copies", 0),
+    ("unseen edits", 0),
+    ("unsaved edits", 0),
+    ("clients per room", DESKS),
+    ("bytes queued for a client", 0),
+    ("edits with missing dependencies", 0),
     ("edits since the last save", 0),
-    ("bytes not saved", 0),
+    ("unsaved bytes", 0),
     ("edits for the page", 0),
 ];
 
@@ -66,12 +66,11 @@ fn describe_leaks(world: &World) -> Vec<String> {
     let others = world.services.iter().chain(world.desks.iter().map(|desk| &desk.computer));
     for (name, host) in nodes.chain(others.map(|computer| (&computer.name, &computer.host))) {
         if host.gauges().is_empty() {
-            left.push(format!("{name} tells nothing of what it holds"));
+            left.push(format!("{name} reports no resource usage"));
         }
-        left.extend(
-            exceeded_limits(host)
-                .map(|(what, count, most)| format!("{name} holds {what}: {count}, not {most} at most")),
-        );
+        left.extend(exceeded_limits(host).map(|(what, count, most)| {
+            format!("{name} exceeds the limit for {what}: {count} (maximum {most})")
+        }));
     }
     left
 }

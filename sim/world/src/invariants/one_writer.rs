@@ -63,7 +63,7 @@ impl Writers {
                 let both = intersection(&all_the_time, theirs);
                 if *seen >= since && !both.is_empty() {
                     world.report_failure(format!(
-                        "{node} and {other} serve slots at one time: {:?}",
+                        "{node} and {other} are serving the same slots: {:?}",
                         both.ranges()
                     ));
                 }

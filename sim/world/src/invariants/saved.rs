@@ -21,7 +21,7 @@ pub(crate) async fn check(world: &Rc<World>) {
     let mut found: Vec<Vec<(String, Value)>> = vec![Vec::new(); keys.len()];
     for machine in &world.machines {
         let Ok(mut link) = NodeConnection::open(&machine.name, TIMEOUT).await else {
-            return world.report_failure(format!("{} takes no connection", machine.name));
+            return world.report_failure(format!("{} is not accepting connections", machine.name));
         };
         let _readonly = link.request(&["READONLY"], TIMEOUT).await;
         for (key, found) in keys.iter().zip(&mut found) {
@@ -41,7 +41,7 @@ pub(crate) async fn check(world: &Rc<World>) {
                     }
                     found.push((machine.name.clone(), value));
                 }
-                Err(_) => return world.report_failure(format!("{} does not answer", machine.name)),
+                Err(_) => return world.report_failure(format!("{} is not responding", machine.name)),
             }
         }
     }
@@ -75,7 +75,7 @@ pub(crate) fn check_register(key: &Key, saved: u64, value: Option<u64>) -> Resul
     };
     match value {
         Some(value) if is_known(value) => Ok(()),
-        value => Err(format!("{} holds {value:?}, saved was {saved}, sent {}", key.name, key.sent)),
+        value => Err(format!("{} is {value:?} (last saved: {saved}, last sent: {})", key.name, key.sent)),
     }
 }
 
@@ -85,7 +85,7 @@ fn check_counter(key: &Key, value: Option<u64>) -> Result<(), String> {
     let most = least + (key.answered.len() + key.unknown.len()) as u64;
     match value {
         Some(value) if (least..=most).contains(&value) => Ok(()),
-        value => Err(format!("{} counts {value:?}, not {least} to {most}", key.name)),
+        value => Err(format!("{} is {value:?}, expected {least} to {most}", key.name)),
     }
 }
 
@@ -97,10 +97,11 @@ fn entries(value: &Value) -> Option<Vec<u64>> {
 /// Checks a stream. It must have every saved entry exactly once, no unsent entries, and acknowledged entries
 /// in order.
 fn check_stream(key: &Key, value: &Value) -> Result<(), String> {
-    let numbers = entries(value).ok_or_else(|| format!("{} is no stream of numbers: {value:?}", key.name))?;
+    let numbers =
+        entries(value).ok_or_else(|| format!("{} is not a stream of numbers: {value:?}", key.name))?;
     let held: BTreeSet<u64> = numbers.iter().copied().collect();
     if held.len() != numbers.len() {
-        return Err(format!("{} has an entry twice: {numbers:?}", key.name));
+        return Err(format!("{} has a duplicate entry: {numbers:?}", key.name));
     }
     if let Some(lost) = key.saved.iter().find(|saved| !held.contains(saved)) {
         return Err(format!("{} has lost entry {lost}, which was saved: {numbers:?}", key.name));
@@ -109,7 +110,7 @@ fn check_stream(key: &Key, value: &Value) -> Result<(), String> {
         key.saved.contains(number) || key.answered.contains(number) || key.unknown.contains(number)
     };
     if let Some(invented) = held.iter().find(|number| !known(number)) {
-        return Err(format!("{} has entry {invented}, which was refused or never sent", key.name));
+        return Err(format!("{} has entry {invented}, which was rejected or never sent", key.name));
     }
     let answered: Vec<u64> = numbers.into_iter().filter(|number| !key.unknown.contains(number)).collect();
     if !answered.is_sorted() {

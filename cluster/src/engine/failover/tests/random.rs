@@ -146,14 +146,14 @@ fn split_vote_does_not_leave_primary_without_voters() {
 /// The primary added its replica to the in-sync set and then lost its data directory. The voters had received
 /// the set, but the replica had not.
 #[test]
-fn replica_learns_it_is_in_sync_from_voters() {
+fn voters_notify_replica_that_it_is_in_sync() {
     assert_survives(1, 10_890_187_948_589_909_665, &[(0, Disruption::Wipe, 508)]);
 }
 
 /// A replica was elected after its primary had handed off slots. It had seen heartbeats without those slots
 /// but not the transfer, so it owned them unknowingly.
 #[test]
-fn replica_elected_before_learning_of_transfer_owns_slots() {
+fn elected_replica_owns_slots_from_a_transfer_it_missed() {
     use Disruption::{Calm, Crash, Force, Move, Silence, Stall};
     let troubles = [
         (1, Stall, 2_769),
@@ -186,10 +186,10 @@ fn writes_copied_by_aborted_transfer_do_not_count_as_saved() {
     assert_survives(1, 28_851_628_858_222_025, &troubles);
 }
 
-/// A node was queried about slots it had never taken, and replied with the earlier owner that it thought
-/// still had them.
+/// When queried about slots it had never taken, a node replied with a former owner that it thought still had
+/// them.
 #[test]
-fn target_denies_taking_slots_regardless_of_presumed_owner() {
+fn target_reports_untaken_slots_regardless_of_presumed_owner() {
     use Disruption::{Crash, Move, Silence};
     let troubles =
         [(3, Move(0), 2_949), (2, Crash, 81), (6, Move(5), 838), (4, Silence, 1_352), (1, Move(4), 271)];

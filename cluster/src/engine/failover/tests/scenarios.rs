@@ -19,7 +19,7 @@ fn elects_replica_within_half_node_timeout_of_failure() {
     shards.network.silent[0] = true;
     let fell = shards.network.now;
     assert!(shards.run_until(5_000, |shards| shards.primary(shard) == Some(3)), "{}", shards.dump_state());
-    // The failure is only detectable by silence, and the next ping is due in half a timeout.
+    // The failure can only be detected by timeout, and the next ping is half a timeout away.
     assert!(shards.network.now - fell < 2 * TIMEOUT_MS, "after {} ms", shards.network.now - fell);
     shards.network.silent[0] = false;
     assert!(shards.run_until(20_000, Shards::all_in_sync), "{}", shards.dump_state());
@@ -127,7 +127,7 @@ fn wiped_replica_is_not_elected() {
 }
 
 #[test]
-fn stalled_replica_leaves_set_and_later_writes_survive() {
+fn writes_survive_after_stalled_replica_leaves_in_sync_set() {
     let mut shards = Shards::new(2, 5);
     shards.save(0, 3);
     shards.stall(3, true);
@@ -165,7 +165,7 @@ fn handover_and_forced_failover_replace_live_primary() {
 }
 
 #[test]
-fn resigned_primary_is_reelected_with_state_if_successor_fails() {
+fn resigned_primary_is_reelected_if_its_successor_fails() {
     for seed in 0..20 {
         let mut shards = Shards::new(1, seed);
         shards.save(0, 5);
@@ -299,7 +299,7 @@ fn orphaned_primary_gets_spare_replica() {
 }
 
 #[test]
-fn smaller_set_saves_nothing_until_majority_records_it() {
+fn shrinking_the_in_sync_set_requires_a_majority() {
     let mut shards = Shards::new(1, 11);
     shards.save(0, 3);
     shards.network.blocked.extend([(0, 1), (0, 2)]);
@@ -317,7 +317,7 @@ fn smaller_set_saves_nothing_until_majority_records_it() {
 }
 
 #[test]
-fn one_of_two_votes_does_not_win_election() {
+fn half_of_the_votes_is_not_enough_to_win() {
     let mut shards = Shards::new(1, 12);
     shards.save(0, 3);
     let (shard, voted) = (shards.shard(3), shards.network.engines[1].topology().last_vote_epoch);

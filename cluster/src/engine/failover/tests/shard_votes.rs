@@ -33,12 +33,12 @@ fn become_candidate_with_one_vote(shards: &mut Shards, candidate: usize, voter: 
 }
 
 #[test]
-fn voter_is_not_counted_with_nodes_that_voted_against_it() {
+fn voter_is_not_counted_together_with_its_opponents() {
     let mut shards = Shards::new(1, 21);
     shards.save(0, 3);
     become_candidate_with_one_vote(&mut shards, 4, 2);
-    // The first primary elects it, unknown to the other nodes. The vote's old holder and the first voter
-    // continue together.
+    // The first primary elects it without the others knowing. The former vote holder and first voter carry on
+    // together.
     split(&mut shards, &[0, 4]);
     assert!(
         shards.run_until(5_000, |shards| shards.network.engines[4].is_active_primary()),
@@ -117,7 +117,7 @@ fn vote_for_forgotten_node_is_discarded() {
 }
 
 #[test]
-fn conflicting_voters_grant_nothing_until_vote_is_discarded() {
+fn conflicting_vote_blocks_voting_until_it_is_discarded() {
     let mut shards = Shards::with_count(5, 1, 24);
     shards.save(0, 3);
     become_candidate_with_one_vote(&mut shards, 6, 2);

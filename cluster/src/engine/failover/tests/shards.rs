@@ -30,10 +30,10 @@ struct Disk {
     acked: BTreeMap<usize, usize>,
     /// Number of entries a replica needs to be up to date.
     floor: usize,
-    /// The disk syncs nothing, so the node acknowledges nothing new.
+    /// True if syncing has stalled, so nothing new is acknowledged.
     stalled: bool,
     stalled_ms: u64,
-    /// The disk rejects writes.
+    /// True if writes fail.
     failed: bool,
 }
 

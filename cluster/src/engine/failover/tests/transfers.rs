@@ -1,4 +1,4 @@
-//! Slot transfers under failure: the two nodes' non-gossip messages, and the invariants.
+//! Slot transfers with faults: simulates non-gossip messages and checks invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Tests that a voter rejects requests with any single defect, and keeps its promises.
+//! Tests that a voter rejects a request if any check fails, and keeps its promises.
 
 use persistence::StoreId;
 use shared::epoch::Epoch;
@@ -99,7 +99,7 @@ fn grants_one_vote_per_epoch_to_eligible_candidate() {
 }
 
 #[test]
-fn any_single_defect_denies_vote() {
+fn vote_is_denied_if_any_check_fails() {
     let right = request(&with_failed_primary());
     let wrong = [
         ("another store", VoteRequest { store: StoreId::from_bytes([99; NodeId::BYTES]), ..right.clone() }),

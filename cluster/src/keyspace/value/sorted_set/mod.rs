@@ -288,7 +288,7 @@ impl SortedSet {
         for _ in 0..count {
             let entry = SortedSetEntry { member: reader.bytes()?, score: reader.double()? };
             if entry.score.is_nan() || last.is_some_and(|last| !is_before(last, entry)) {
-                return Err(DecodeError::Damaged("a sorted set is not in order"));
+                return Err(DecodeError::Damaged("sorted set members are out of order"));
             }
             if set.insert(entry.member, entry.score) != InsertOutcome::Added {
                 return Err(DecodeError::Damaged("duplicate sorted set member"));

@@ -163,5 +163,8 @@ fn rejects_corrupt_input() {
     let mut nan = bytes.clone();
     let end = nan.len();
     nan[end - 8..].copy_from_slice(&f64::NAN.to_le_bytes());
-    assert_eq!(SortedSet::decode(&nan).unwrap_err(), DecodeError::Damaged("a sorted set is not in order"));
+    assert_eq!(
+        SortedSet::decode(&nan).unwrap_err(),
+        DecodeError::Damaged("sorted set members are out of order")
+    );
 }

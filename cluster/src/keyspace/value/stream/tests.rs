@@ -209,7 +209,7 @@ fn next_id_is_monotonic_when_clock_goes_backward() {
 }
 
 #[test]
-fn last_id_below_deleted_entries_allows_lower_ids() {
+fn lowering_the_last_id_allows_reusing_deleted_ids() {
     let mut stream = Stream::new();
     let fields = || [(&b"a"[..], &b"b"[..])].into_iter();
     for ms in [1, 2, 9] {

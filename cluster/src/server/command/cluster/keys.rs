@@ -158,7 +158,9 @@ fn walk(
     while visited < options.count {
         let partition = node.keyspace.lock(slot.partition());
         if !has_all_keys(node, slot) && slot == first {
-            return Err(CommandError::owned(format!("TRYAGAIN The keys of slot {slot} are on two nodes")));
+            return Err(CommandError::owned(format!(
+                "TRYAGAIN The keys of slot {slot} are split across two nodes"
+            )));
         } else if !has_all_keys(node, slot) {
             break;
         }

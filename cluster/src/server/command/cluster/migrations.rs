@@ -133,7 +133,7 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
 pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     if args.int(1)? != VERSION as i64 {
-        return Err(CommandError::owned(format!("ERR this node speaks version {VERSION} of SLOTSYNC")));
+        return Err(CommandError::owned(format!("ERR this node only supports SLOTSYNC version {VERSION}")));
     }
     if args.len() != 5 {
         return Err(CommandError::Arity("slotsync".to_owned()));

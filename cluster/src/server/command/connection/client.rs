@@ -141,7 +141,7 @@ fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
     if replies != ReplyMode::On && context.in_transaction() {
         // The client would mistake a later reply for the missing one.
         return Err(CommandError::text(
-            "ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC answers each command",
+            "ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC must reply to every command",
         ));
     }
     let before = &mut context.session.replies;

@@ -93,7 +93,8 @@ impl<'a> Options<'a> {
         let is_long = self.prefixes.iter().any(|prefix| prefix.len() > PREFIX_BYTES_MAX);
         if is_long || old.len() + self.prefixes.len() > PREFIXES_MAX {
             return Err(CommandError::owned(format!(
-                "ERR A client can have {PREFIXES_MAX} prefixes, each of at most {PREFIX_BYTES_MAX} bytes."
+                "ERR A client can have at most {PREFIXES_MAX} prefixes of up to \
+                 {PREFIX_BYTES_MAX} bytes each."
             )));
         }
         for (index, prefix) in self.prefixes.iter().enumerate() {

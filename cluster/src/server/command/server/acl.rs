@@ -23,18 +23,18 @@ const LOG_ENTRIES: i64 = 10;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "cat", arity: -2, handler: cat, help: &["CAT [<category>]", "    List the categories of commands, or the commands of one."] },
+    Subcommand { name: "cat", arity: -2, handler: cat, help: &["CAT [<category>]", "    List all command categories, or the commands in a category."] },
     Subcommand { name: "deluser", arity: -3, handler: users::deluser, help: &["DELUSER <username> [<username> ...]", "    Remove users, and close their connections."] },
     Subcommand { name: "dryrun", arity: -4, handler: dryrun, help: &["DRYRUN <username> <command> [<arg> ...]", "    Check whether a user can run a command, without running it."] },
-    Subcommand { name: "genpass", arity: -2, handler: genpass, help: &["GENPASS [<bits>]", "    Return a random password, of 256 bits by default."] },
+    Subcommand { name: "genpass", arity: -2, handler: genpass, help: &["GENPASS [<bits>]", "    Return a random password (256 bits by default)."] },
     Subcommand { name: "getuser", arity: 3, handler: getuser, help: &["GETUSER <username>", "    Return the rules of a user."] },
-    Subcommand { name: "list", arity: 2, handler: list, help: &["LIST", "    Return all users, as the lines of an ACL file."] },
+    Subcommand { name: "list", arity: 2, handler: list, help: &["LIST", "    Return all users in ACL file format."] },
     Subcommand { name: "load", arity: 2, handler: users::load, help: &["LOAD", "    Replace all users with those in the ACL file."] },
     Subcommand { name: "log", arity: -2, handler: log, help: &["LOG [<count> | RESET]", "    Return or clear recent access denials."] },
     Subcommand { name: "save", arity: 2, handler: users::save, help: &["SAVE", "    Write all users to the ACL file."] },
-    Subcommand { name: "setuser", arity: -3, handler: users::setuser, help: &["SETUSER <username> [<rule> ...]", "    Create a user, or apply rules to one."] },
+    Subcommand { name: "setuser", arity: -3, handler: users::setuser, help: &["SETUSER <username> [<rule> ...]", "    Create or modify a user."] },
     Subcommand { name: "users", arity: 2, handler: names, help: &["USERS", "    Return the names of all users."] },
-    Subcommand { name: "whoami", arity: 2, handler: whoami, help: &["WHOAMI", "    Return the user of this connection."] },
+    Subcommand { name: "whoami", arity: 2, handler: whoami, help: &["WHOAMI", "    Return the current connection's username."] },
 ];
 
 /// `ACL subcommand …`

@@ -19,9 +19,9 @@ const SLOWLOG: &[Subcommand] = &[
 
 #[rustfmt::skip]
 const COMMANDLOG: &[Subcommand] = &[
-    Subcommand { name: "get", arity: 4, handler: get, help: &["GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Return the newest entries of that log; -1 returns all."] },
-    Subcommand { name: "len", arity: 3, handler: len, help: &["LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Count the entries of that log."] },
-    Subcommand { name: "reset", arity: 3, handler: reset, help: &["RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Empty that log."] },
+    Subcommand { name: "get", arity: 4, handler: get, help: &["GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Return the newest entries in the specified log; -1 returns all."] },
+    Subcommand { name: "len", arity: 3, handler: len, help: &["LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Return the length of the specified log."] },
+    Subcommand { name: "reset", arity: 3, handler: reset, help: &["RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Reset the specified log."] },
 ];
 
 /// `SLOWLOG subcommand …`

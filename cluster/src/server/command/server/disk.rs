@@ -12,7 +12,7 @@ use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// The log, for commands that promise to save data.
+/// Returns the log for persistence commands.
 fn store(node: &Node) -> Result<&Store> {
     node.log.store().ok_or(CommandError::text("ERR persistence is disabled: appendonly is no"))
 }

@@ -11,7 +11,7 @@ const COUNT_DEFAULT: usize = 10;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [<count>]", "    Return the most used keys of this database on this node, each with its estimated commands in the last 10 to 20 seconds."] },
+    Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [<count>]", "    Return this node's hottest keys in the current database, with estimated access counts for the last 10 to 20 seconds."] },
 ];
 
 /// `HOTKEYS subcommand …`. Redis 8.6's subcommands measure different things and are not supported.

@@ -25,11 +25,11 @@ const MODULE: &[Subcommand] = &[
 
 #[rustfmt::skip]
 const DEBUG: &[Subcommand] = &[
-    Subcommand { name: "sleep", arity: 3, handler: sleep, help: &["SLEEP <seconds>", "    Block this connection for <seconds>; others are served."] },
-    Subcommand { name: "set-active-expire", arity: 3, handler: set_active_expire, help: &["SET-ACTIVE-EXPIRE <0|1>", "    With 0, remove expired keys only when a command accesses them."] },
+    Subcommand { name: "sleep", arity: 3, handler: sleep, help: &["SLEEP <seconds>", "    Block this connection for <seconds>; other clients are not affected."] },
+    Subcommand { name: "set-active-expire", arity: 3, handler: set_active_expire, help: &["SET-ACTIVE-EXPIRE <0|1>", "    If set to 0, remove expired keys only when a command accesses them."] },
     Subcommand { name: "digest-value", arity: -3, handler: digest_value, help: &["DIGEST-VALUE <key> [<key> ...]", "    Show a digest of each <key>'s value, for comparison across nodes."] },
     Subcommand { name: "protocol", arity: 3, handler: protocol, help: &["PROTOCOL <type>", "    Reply with a sample of a RESP3 type, to test a client."] },
-    Subcommand { name: "set-disable-deny-scripts", arity: 3, handler: allow_script_debug, help: &["SET-DISABLE-DENY-SCRIPTS <0|1>", "    With 1, scripts may call DEBUG PROTOCOL."] },
+    Subcommand { name: "set-disable-deny-scripts", arity: 3, handler: allow_script_debug, help: &["SET-DISABLE-DENY-SCRIPTS <0|1>", "    If set to 1, allow scripts to call DEBUG PROTOCOL."] },
     Subcommand { name: "object", arity: 3, handler: object, help: &["OBJECT <key>", "    Show low level info about the <key>."] },
 ];
 

@@ -36,7 +36,7 @@ fn start(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     }
     let client = &context.session.client;
     let id = context.node.invalidations.add(context.session.database, args.at(2), client.peer, client.local);
-    reply.bulk(id.ok_or(CommandError::text("BUSY too many invalidations are waiting"))?.as_bytes());
+    reply.bulk(id.ok_or(CommandError::text("BUSY too many invalidations are queued"))?.as_bytes());
     Ok(())
 }
 

@@ -16,11 +16,11 @@ const BAR_COLUMNS: u64 = 50;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "doctor", arity: 2, handler: doctor, help: &["DOCTOR", "    Describe the spikes of each event, and how to avoid them."] },
-    Subcommand { name: "graph", arity: 3, handler: graph, help: &["GRAPH <event>", "    Draw the spikes of an event as bars."] },
-    Subcommand { name: "histogram", arity: -2, handler: histogram, help: &["HISTOGRAM [<command> ...]", "    Return how many calls of these commands, or of all, took at most 1, 2, 4 ... microseconds."] },
+    Subcommand { name: "doctor", arity: 2, handler: doctor, help: &["DOCTOR", "    Return a latency analysis report with advice."] },
+    Subcommand { name: "graph", arity: 3, handler: graph, help: &["GRAPH <event>", "    Return an ASCII latency graph for an event."] },
+    Subcommand { name: "histogram", arity: -2, handler: histogram, help: &["HISTOGRAM [<command> ...]", "    Return a cumulative latency histogram for the given commands (default: all)."] },
     Subcommand { name: "history", arity: 3, handler: history, help: &["HISTORY <event>", "    Return the timestamp and duration of each spike of an event."] },
-    Subcommand { name: "latest", arity: 2, handler: latest, help: &["LATEST", "    Return the last and the longest spike of each event."] },
+    Subcommand { name: "latest", arity: 2, handler: latest, help: &["LATEST", "    Return the latest and maximum latency for each event."] },
     Subcommand { name: "reset", arity: -2, handler: reset, help: &["RESET [<event> ...]", "    Reset the given events (default: all)."] },
 ];
 
@@ -116,8 +116,8 @@ fn doctor(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
         let count = history.spikes.len() as u64;
         let mean_ms = history.spikes.iter().map(|spike| spike.took_ms).sum::<u64>() / count.max(1);
         let advice = match name {
-            "command" => "SLOWLOG GET shows the commands.",
-            "fast-command" => "These commands are fast. They waited for a lock, or for CPU time.",
+            "command" => "Run SLOWLOG GET to see the slow commands.",
+            "fast-command" => "These commands are normally fast, but were delayed by lock or CPU contention.",
             "expire-cycle" => "Many keys, or large ones, expired at the same time.",
             _ => "Many keys, or large ones, were evicted at once.",
         };
@@ -130,9 +130,10 @@ fn doctor(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
     reply.verbatim(match () {
         () if !report.is_empty() => &report,
         () if context.config.latency_threshold == Duration::MAX => {
-            "The latency monitor is off. CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n"
+            "Latency monitoring is disabled. Enable it with CONFIG SET latency-monitor-threshold \
+             <milliseconds>.\n"
         }
-        () => "No event took as long as latency-monitor-threshold.\n",
+        () => "No events have reached latency-monitor-threshold.\n",
     });
     Ok(())
 }

@@ -3,7 +3,8 @@
 //! # Layout
 //!
 //! - [`config`]: CONFIG; [`catalog`]: COMMAND; [`acl`], `users`: ACL; [`info`]: INFO.
-//! - [`introspection`]: TIME, MODULE, LOLWUT, DEBUG; [`command_log`]: SLOWLOG, COMMANDLOG; [`latency`]: LATENCY.
+//! - [`introspection`]: TIME, MODULE, LOLWUT, DEBUG; [`command_log`]: SLOWLOG, COMMANDLOG; [`latency`]:
+//!   LATENCY.
 //! - [`invalidate`]: INVALIDATE; [`hot_keys`]: HOTKEYS.
 //! - [`disk`]: SAVE and similar commands, SHUTDOWN; [`memory`]: MEMORY.
 //! - [`replication`]: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC; [`snapshot`]: REPLCONF, SYNC.
@@ -50,18 +51,18 @@ pub const COMMANDS: &[CommandEntry] = &[
     SERVER.session_row("time", 1, FAST, "2.6.0", "Returns the server time.", introspection::time),
     SERVER.session_row("role", 1, FAST, "2.8.12", "Returns whether the node is a primary or a replica.", replication::role),
     SERVER.session_row("slowlog", -2, ADMIN, "2.2.12", "Manages the slow log.", command_log::slowlog),
-    SERVER.session_row("commandlog", -2, ADMIN, "8.1.0", "Manages the logs of slow and of large commands.", command_log::commandlog),
-    SERVER.session_row("monitor", 1, ADMIN, "1.0.0", "Shows every request that runs on the node from now on.", monitor::monitor),
+    SERVER.session_row("commandlog", -2, ADMIN, "8.1.0", "Manages the slow and large command logs.", command_log::commandlog),
+    SERVER.session_row("monitor", 1, ADMIN, "1.0.0", "Streams all commands processed by the node.", monitor::monitor),
     SERVER.session_row("module", -2, ADMIN, "4.0.0", "Manages modules.", introspection::module),
     SERVER.session_row("lolwut", -1, FAST, "5.0.0", "Returns computer art and the version.", introspection::lolwut),
-    SERVER.session_row("hotkeys", -2, ADMIN, "7.0.0", "Reports the most used keys.", hot_keys::hotkeys),
+    SERVER.session_row("hotkeys", -2, ADMIN, "7.0.0", "Reports the most frequently accessed keys.", hot_keys::hotkeys),
     SERVER.session_row("latency", -2, ADMIN, "2.8.13", "Reports latency diagnostics.", latency::latency),
     SERVER.session_row("debug", -2, ADMIN, "1.0.0", "Provides debugging commands.", introspection::debug),
     CommandGroup::Generic.session_row("invalidate", -2, 0, "7.0.0", "Removes keys by pattern across the cluster.", invalidate::invalidate),
     SERVER.session_row("save", 1, ADMIN | NO_MULTI, "1.0.0", "Waits until all data is on disk.", disk::save),
     SERVER.session_row("bgsave", -1, ADMIN, "1.0.0", "Rewrites the log in the background.", disk::bgsave),
     SERVER.session_row("bgrewriteaof", 1, ADMIN, "1.0.0", "Rewrites the log in the background.", disk::bgrewriteaof),
-    SERVER.session_row("lastsave", 1, FAST, "1.0.0", "Returns when everything was last known to be on disk.", disk::lastsave),
+    SERVER.session_row("lastsave", 1, FAST, "1.0.0", "Returns the time of the last successful sync to disk.", disk::lastsave),
     CommandGroup::Generic.session_row("wait", 3, BLOCKING, "3.0.0", "Waits for replicas to acknowledge the connection's writes.", replication::wait),
     CommandGroup::Generic.session_row("waitaof", 4, BLOCKING, "7.2.0", "Waits for nodes to persist the connection's writes.", replication::waitaof),
     SERVER.session_row("replicaof", 3, ADMIN | LOCKS, "5.0.0", "Makes the node a replica or a primary.", replication::replicaof),

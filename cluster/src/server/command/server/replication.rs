@@ -101,7 +101,9 @@ fn become_replica(node: &Node, source: PrimaryAddress) -> &'static str {
 /// this node has no log, is a replica, or cannot currently act as a primary.
 pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.int(1)? != LINK_VERSION as i64 {
-        return Err(CommandError::owned(format!("ERR this node speaks version {LINK_VERSION} of REPLSYNC")));
+        return Err(CommandError::owned(format!(
+            "ERR this node only supports REPLSYNC version {LINK_VERSION}"
+        )));
     }
     if args.len() != 9 {
         return Err(CommandError::Arity("replsync".to_owned()));
@@ -115,7 +117,7 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
         return Err(CommandError::text("ERR a primary with replicas requires a log: appendonly must be yes"));
     }
     if context.node.replication.is_replica() {
-        return Err(CommandError::text("ERR this node is a replica itself"));
+        return Err(CommandError::text("ERR this node is itself a replica"));
     }
     if !context.node.replication.can_feed_replicas() {
         return Err(CommandError::text(
@@ -134,7 +136,7 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
             let peer = context.session.client.peer;
             let from = SocketAddr::new(peer.ip().to_canonical(), port);
             if copy.is_some_and(|copy| !bus.read(|engine| engine.is_genuine_replica(copy.node, run, from))) {
-                return Err(CommandError::text("ERR another node has this id"));
+                return Err(CommandError::text("ERR this ID is already used by another node"));
             }
             let term = args.int(7).ok().and_then(|term| u64::try_from(term).ok());
             if let (Some(copy), Some(term), Some(store)) = (copy, term, context.node.log.store())

@@ -31,7 +31,7 @@ pub fn replconf(
         match &args.at(at).to_ascii_lowercase()[..] {
             b"rdb-only" => wish.rdb_only = args.int(at + 1)? != 0,
             b"rdb-filter-only" if args.is(at + 1, "functions") => wish.functions_only = true,
-            // These describe the client. Every client can read what this node sends.
+            // Client details. Ignored, since any client can read our format.
             b"capa" | b"listening-port" | b"ip-address" | b"version" => {}
             _ => {
                 let option = crate::rdb::file::quoted(args.at(at));
@@ -52,7 +52,8 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
     let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
     if !wish.rdb_only {
         return Err(CommandError::text(
-            "ERR only another rustidocs-node can follow this node. For a snapshot, use redis-cli --rdb",
+            "ERR only another rustidocs-node can replicate from this node. For a snapshot, use \
+             redis-cli --rdb",
         ));
     }
     context.block_on(BlockedOn::Reply(Box::pin(async move {

@@ -53,7 +53,7 @@ pub(super) fn deluser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
 pub(super) fn load(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let node = context.node;
     let table = acl_file::read(&acl_file_path(context)?, node.users.rule_context(&node.config()));
-    let table = table.map_err(|why| CommandError::owned(format!("ERR {why}. No user was changed")))?;
+    let table = table.map_err(|why| CommandError::owned(format!("ERR {why}. No users were changed")))?;
     if node.replication.is_replica() {
         node.users.configure(table);
         enforce(context);
@@ -97,7 +97,7 @@ pub(super) fn apply_requirepass(context: &mut SessionContext<'_>) {
     }
 }
 
-/// Returns the config file text with the modified users added, if they have nowhere else to go.
+/// Returns the config file text with the modified users added, unless stored elsewhere.
 pub(super) fn merge_into_config(node: &Node, text: String) -> String {
     let globals = &node.keyspace.globals;
     let (users, stored) = (node.users.all(globals), globals.get(Global::Users));
@@ -133,7 +133,7 @@ fn acl_file_path(context: &SessionContext<'_>) -> Result<PathBuf> {
 /// Replaces the stored changes and applies the result to all connections. A replica accepts only changes it
 /// already has, so tools can send the same one to every node.
 fn update_users(context: &mut SessionContext<'_>, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result {
-    const ON_REPLICA: &str = "READONLY A replica gets its users from its primary: change them there.";
+    const ON_REPLICA: &str = "READONLY Users cannot be modified on a replica. Modify them on the primary.";
     let node = context.node;
     if node.replication.is_replica() {
         let stored = node.keyspace.globals.get(Global::Users);

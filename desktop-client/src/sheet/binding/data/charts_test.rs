@@ -24,7 +24,7 @@ fn remote_anchors(fixture: &mut SheetFixture) -> Vec<Position> {
 }
 
 #[test]
-fn chart_reflects_all_edits_and_moves_with_keyboard() {
+fn chart_updates_after_every_edit() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, text) in [("A1", "Tea"), ("B1", "3"), ("A2", "Milk"), ("B2", "=B1+1")] {

@@ -13,7 +13,7 @@ use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::{CellRange, Position};
 use crate::ui::accessible::{icon_button, named};
 
-/// Maximum number of names listed. The list scrolls, but no one reads more.
+/// Maximum number of names listed. A longer list would be impractical.
 const LISTED_MAX: usize = 500;
 
 /// Height in pixels at which the list starts to scroll.

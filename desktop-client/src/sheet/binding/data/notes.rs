@@ -22,7 +22,7 @@ use crate::ui::controls;
 
 /// Size of the note field, in pixels.
 const NOTE_SIZE: (i32, i32) = (240, 90);
-/// Maximum number of drop-down items. Each is a widget, and no one reads more.
+/// Maximum number of drop-down items. Each is a widget; more would go unread.
 const LISTED_MAX: usize = 500;
 /// Height in pixels at which a list starts to scroll.
 const LIST_HEIGHT_MAX: i32 = 280;

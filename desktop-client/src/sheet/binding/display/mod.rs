@@ -1,6 +1,7 @@
 //! Presents the workbook.
 //!
-//! - [`show`]: fills the grid. [`accessibility`]: describes it to screen readers. [`summary`]: the status bar.
+//! - [`show`]: fills the grid. [`accessibility`]: describes it to screen readers. [`summary`]: the status
+//!   bar.
 //! - [`peers`]: other users' selections. [`comments`]: marks cells that have comments.
 //! - [`viewport`]: keeps the visible cells in place.
 

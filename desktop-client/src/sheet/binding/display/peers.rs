@@ -88,7 +88,7 @@ impl Binding {
     /// Sends the local selection to peers.
     pub(crate) fn publish_selection(&self) {
         if let Some(cursor) = self.cursor() {
-            // A busy session gets the next selection instead.
+            // If busy, the session gets the next selection.
             let _ = self.outgoing.handle().set_presence(SHEET, cursor);
         }
     }

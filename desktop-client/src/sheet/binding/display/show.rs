@@ -128,7 +128,7 @@ impl Binding {
         let home =
             target.filter(|(home, _)| self.parts.editor.is_editing() && *home == id).map(|(_, cell)| cell);
         if self.expects_reference() {
-            // The user is going there to pick cells for the formula.
+            // The user is picking cells on it for the formula.
             self.parts.editor.hide(self.parts.bar.content());
         } else {
             self.end_typing();

@@ -138,7 +138,7 @@ impl Binding {
         }
     }
 
-    /// The same for an edit. The user may lose write permission before the document is returned.
+    /// Variant for edits. The user may lose write permission before the document is returned.
     pub(crate) fn edit_when_idle(
         self: &Rc<Self>,
         places: OrderSnapshot,
@@ -278,7 +278,7 @@ fn worker_loop(jobs: &mpsc::Receiver<Job>) {
         while let Ok(job) = jobs.recv_timeout(IDLE_AFTER) {
             job();
         }
-        // On its own, the allocator only does this while it is in use.
+        // The allocator does not do this on its own while idle.
         mimalloc::collect(true);
     }
 }

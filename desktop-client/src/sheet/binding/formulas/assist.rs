@@ -105,7 +105,7 @@ impl Binding {
                 self.helping.replace(Suggestions { names, chosen: 0, start, unwanted: None });
                 return self.show_suggestions();
             }
-            // It is a cell reference among the arguments.
+            // This argument is a cell reference.
             place = context_at_caret(&before[..*start]);
         }
         self.helping.take();

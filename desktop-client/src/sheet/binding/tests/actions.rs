@@ -24,7 +24,7 @@ fn clear_empties_only_selected_cells() {
 }
 
 #[test]
-fn inserts_deletes_hides_and_resizes_at_selection() {
+fn row_and_column_actions_apply_to_the_selection() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("B2", "here");
@@ -88,7 +88,7 @@ fn ctrl_arrow_jumps_to_edge_of_data() {
 }
 
 #[test]
-fn sheets_can_be_added_renamed_switched_deleted_and_referenced() {
+fn sheets_can_be_added_renamed_and_deleted() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "20");
@@ -184,7 +184,7 @@ fn style_toggles_off_when_active_cell_has_it() {
 }
 
 #[test]
-fn explains_cell_errors_and_how_to_restore_deleted_sheet() {
+fn explains_cell_errors() {
     on_display(|| {
         let fixture = SheetFixture::new();
         for (cell, typed, words) in [

@@ -75,7 +75,7 @@ fn sort_waits_for_remote_edit_and_its_values() {
 }
 
 #[test]
-fn queued_edit_leaves_moved_cells_alone() {
+fn queued_edit_does_not_modify_moved_cells() {
     on_display(|| {
         let fixture = SheetFixture::new();
         for cell in ["A1", "A2"] {

@@ -36,7 +36,7 @@ fn copied_formula_is_pasted_into_every_selected_cell() {
 }
 
 #[test]
-fn cut_cells_stay_until_pasted_and_references_follow() {
+fn cut_cells_are_not_moved_until_pasted() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, typed) in [("A1", "2"), ("B1", "=A1*3"), ("C1", "=B1+1")] {
@@ -151,7 +151,7 @@ fn other_apps_receive_displayed_text_and_exact_values() {
 }
 
 #[test]
-fn each_user_types_and_sees_values_in_own_locale() {
+fn values_use_the_locale_of_each_user() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.set_locale("de_DE");

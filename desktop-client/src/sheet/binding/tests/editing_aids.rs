@@ -25,7 +25,7 @@ impl SheetFixture {
 const NONE: ModifierType = ModifierType::empty();
 
 #[test]
-fn formula_editor_highlights_completes_and_toggles_absolute() {
+fn formula_editor_offers_highlighting_and_completion() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.select(range("B1", "B3"));
@@ -94,7 +94,7 @@ fn names_navigate_to_cells_on_any_sheet() {
 }
 
 #[test]
-fn replace_preserves_concurrent_edits_and_is_one_step() {
+fn replace_preserves_concurrent_edits() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, text) in [("A1", "red door"), ("A2", "Red wall"), ("A3", "red")] {
@@ -115,7 +115,7 @@ fn replace_preserves_concurrent_edits_and_is_one_step() {
 }
 
 #[test]
-fn shows_notes_and_restricts_input_to_dropdown_items() {
+fn dropdown_restricts_input_to_its_items() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.remote_edit(|document, sheet| document.write_note(sheet, at("B2"), "Ben", "Really?"));

@@ -59,7 +59,7 @@ fn pointing_at_other_sheet_returns_to_edited_cell() {
 }
 
 #[test]
-fn arrows_point_when_reference_is_expected_and_otherwise_commit() {
+fn arrow_keys_select_cells_when_a_reference_is_expected() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.select(Selection::cell(at("B2")));
@@ -77,7 +77,7 @@ fn arrows_point_when_reference_is_expected_and_otherwise_commit() {
 }
 
 #[test]
-fn sheet_extends_past_last_row_but_scrolls_only_used_range() {
+fn scroll_range_is_limited_to_used_cells() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         let scrolled = |fixture: &SheetFixture| {

@@ -26,7 +26,7 @@ fn names(fixture: &SheetFixture) -> String {
 }
 
 #[test]
-fn sorts_table_and_filters_only_for_local_user() {
+fn filter_applies_only_to_the_local_user() {
     on_display(|| {
         let mut fixture = table();
         fixture.select(Selection::cell(at("B3")));
@@ -49,7 +49,7 @@ fn sorts_table_and_filters_only_for_local_user() {
 }
 
 #[test]
-fn group_collapses_for_everyone_and_selection_moves_out() {
+fn collapsing_a_group_applies_to_all_users() {
     on_display(|| {
         let mut fixture = table();
         fixture.select(range("A2", "A3"));

@@ -9,7 +9,7 @@ use crate::sheet::tools::ToolEvent;
 use crate::ui::testing::on_display;
 
 #[test]
-fn merged_cell_acts_as_one_and_reports_cleared_values() {
+fn merged_cells_behave_as_a_single_cell() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "7");

@@ -11,7 +11,7 @@ use crate::sheet::selection::{Direction, Selection};
 use crate::ui::testing::on_display;
 
 #[test]
-fn typing_is_one_visible_edit_and_advances_selection() {
+fn typing_in_a_cell_produces_a_single_edit() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.begin_edit("12.50");
@@ -119,7 +119,7 @@ fn typing_into_concurrently_deleted_row_creates_conflict() {
 }
 
 #[test]
-fn remote_value_under_open_editor_creates_conflict() {
+fn remote_change_to_cell_being_edited_creates_conflict() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.begin_edit("ana");
@@ -292,7 +292,7 @@ fn read_only_sheet_rejects_edits() {
 }
 
 #[test]
-fn losing_permission_mid_edit_warns_and_keeps_text_copyable() {
+fn typed_text_is_kept_when_permission_is_lost() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "before");

@@ -111,7 +111,7 @@ mod tests {
     use crate::sheet::axis;
 
     #[test]
-    fn buttons_are_hit_at_first_row_and_after_collapsed_group() {
+    fn hit_test_finds_group_buttons() {
         let group = |first, last, level, collapsed| OutlineGroup { first, last, level, collapsed };
         let mut model = Model {
             rows: axis::Axis::new(99, ROW_HEIGHT, (4..=5).map(|row| (row, 0.0))),

@@ -225,7 +225,7 @@ impl<'h> WriteConditions<'h> {
         Ok(WriteConditions { if_match, idempotency_key })
     }
 
-    /// Applies the conditions to the call for a request with this body.
+    /// Applies the conditions to the call, given the request body.
     pub(crate) fn apply_to(self, mut call: ApiCall, parts: &Parts, body: &[u8]) -> Result<ApiCall, Problem> {
         let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
         let idempotency =

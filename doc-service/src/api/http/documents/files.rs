@@ -172,7 +172,7 @@ pub async fn import(
         workspace,
         ..NewDocument::default()
     };
-    // Finish the document even if the client disconnects.
+    // Finish creating the document even if the client disconnects.
     let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     let made =
         task::spawn(async move { sheet.create(&service.catalog, &meta, LogId::START).await.map(|()| meta) });

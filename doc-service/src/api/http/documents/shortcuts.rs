@@ -118,7 +118,7 @@ pub async fn copy(
         history.copy_images(&original, &meta, &source).await?;
     }
     service.auth.audit.record(&claims, AuditAction::Exported, Some(&id), format!("copy {}", meta.id)).await;
-    // Finish the document even if the client disconnects.
+    // Finish creating the document even if the client disconnects.
     let made = task::spawn(async move {
         let _turn = turn;
         versions::create(&service, &meta, content, LogId::START).await.map(|()| meta)

@@ -120,7 +120,7 @@ pub(crate) async fn create(
     let encode = move || texts.into_iter().map(|text| encode_text_document(&text, weight_max)).collect();
     let wholes: Vec<InitialContent> = run_with_permit(service, claims, encode).await?;
     let (service, claims) = (Arc::clone(service), claims.clone());
-    // Finish the documents even if the client disconnects.
+    // Finish creating the documents even if the client disconnects.
     let made = task::spawn(async move {
         let mut count = 0;
         let all = async {

@@ -73,7 +73,7 @@ struct RestoreResult {
     undo: Option<String>,
 }
 
-/// Request to name the current content.
+/// Request to save the current content as a named version.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewVersion {

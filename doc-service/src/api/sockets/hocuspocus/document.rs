@@ -262,7 +262,7 @@ impl Document {
                 // A reader can keep its local edits, but they are never acknowledged as saved.
                 Ok(()) | Err(StopReason::Close(CloseReason::ReadOnly)) => {}
                 Err(StopReason::Close(reason)) => return Err(Some(reason)),
-                // The room's final message is in the outbox.
+                // The room's final message is already in the outbox.
                 Err(StopReason::RoomGone) => std::future::pending().await,
             }
         }

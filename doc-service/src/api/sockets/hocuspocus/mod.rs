@@ -155,7 +155,7 @@ impl Client {
         connection.tick(now, &mut |output| outputs.push(output));
         for output in outputs {
             let frame = match output {
-                // Not addressed to any document, but shows the provider that the service is alive.
+                // Not addressed to any document, but signals to the provider that the service is alive.
                 Output::Send(message) => Message::Binary(message::frame("", &message)),
                 Output::Ping => Message::Ping(Bytes::new()),
                 Output::Close(reason) if is_used => return Err(reason),
@@ -179,7 +179,7 @@ impl Client {
         } else if let Some(document) = self.documents.get(key).filter(|document| !document.is_closed()) {
             let (handling, handled) = oneshot::channel();
             let _ = document.send((message, handling)).await;
-            // The task sends nothing, and drops the sender.
+            // The task signals completion by dropping the sender.
             let _ = handled.await;
         } else if let Some(token) = message::token(&message) {
             self.open(key, token.to_owned()).await?;

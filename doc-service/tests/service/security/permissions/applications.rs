@@ -92,7 +92,7 @@ fn public_key_verifies_only_its_own_algorithm() {
 }
 
 #[test]
-fn published_keys_accept_only_tokens_for_this_service() {
+fn jwks_tokens_must_be_issued_for_this_service() {
     let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
     let keys = [("r", "RS256"), ("e", "ES256"), ("e2", "ES256"), ("d", "EdDSA")];
     let [pem, ..] = keys.map(|(kid, alg)| text(&mut issuer, "add", json!({ "kid": kid, "alg": alg })));

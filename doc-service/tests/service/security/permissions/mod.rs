@@ -131,7 +131,7 @@ async fn link_grants_its_role_on_every_service_until_revoked() {
 }
 
 #[tokio::test]
-async fn opted_in_client_receives_its_role_on_connect_and_on_change() {
+async fn client_can_subscribe_to_role_changes() {
     let (stage, _) = stage();
     let admin = token(json!({ "everything": true, "role": "admin" }));
     let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
@@ -155,11 +155,11 @@ async fn opted_in_client_receives_its_role_on_connect_and_on_change() {
 }
 
 #[tokio::test]
-async fn token_expires_on_time_and_permanently() {
+async fn token_is_rejected_after_it_expires() {
     let (stage, _) = stage();
     let expires = seconds_from_now(8);
     let claims = json!({ "document": "notes", "role": "write", "exp": expires });
-    // The host signs with its own key.
+    // The host application signs with its own key.
     let token = forge_token(json!({ "alg": "EdDSA" }), claims, ed25519_signer(7));
     let mut ben = Ws::join(&stage.address(), &format!("notes?token={token}")).await;
     ben.type_in("in time").await;

@@ -402,7 +402,7 @@ export class Charts {
   }
 }
 
-/** The row or column that starts nearest. */
+/** The row or column whose leading edge is closest. */
 function nearest(axis: Axis, pixels: number): number {
   const line = axis.lineAt(pixels)
   return pixels - axis.offset(line) > axis.size(line) / 2 ? axis.next(line, 1) : line

@@ -82,7 +82,7 @@ export function openFilter(
         return 'empty'
       case 'filled':
         return 'filled'
-      // Values added later are shown, unless the user started from none.
+      // Values added later are shown, unless the user started with nothing selected.
       default:
         return !all.checked ? { values: valuesWith(true) } : valuesWith(false).length === 0 ? null : { except: valuesWith(false) }
     }

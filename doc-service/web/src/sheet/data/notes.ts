@@ -57,7 +57,7 @@ export class Notes {
     this.card.style.transform = `translate(${x}px, ${top}px)`
   }
 
-  /** Opens the user's own part for editing. It is saved on close. */
+  /** Opens the user's own part of the note for editing. It is saved on close. */
   edit(name: string, own: string, done: (text: string) => void): void {
     const others = (this.notes.get(String(this.active()))?.text ?? '').replace(`${name}: ${own}`, '').trim()
     const field = h('textarea', { rows: 4, maxlength: 1000, 'aria-label': messages.grid.ownNote })

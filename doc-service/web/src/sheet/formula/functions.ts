@@ -8,7 +8,7 @@ import { locale } from '../../messages'
 export interface FormulaFunction {
   name: string
   parameters: string[]
-  /** The result, or what the function does. */
+  /** A description of the function's result or behavior. */
   result: string
 }
 

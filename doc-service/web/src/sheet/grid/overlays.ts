@@ -104,7 +104,7 @@ class Layer {
     people.forEach(({ name, color, range }, index) => {
       if (range === undefined) return
       const [active, extent] = range
-      // A new outline briefly shows its name, so one that moves counts as new.
+      // A new outline briefly shows the user's name, so an outline that moves counts as new.
       const key = [index, name, color, active, extent].join()
       const update = known.get(key) ?? h('div', { class: 'grid-other' }, h('span', {}, name))
       update.style.setProperty('--person', color)

@@ -26,7 +26,10 @@ export class Authorship {
     return position !== undefined && Y.compareIDs(this.idAt(position), next) ? position : undefined
   }
 
-  /** If the characters on both sides of `at` were inserted concurrently, returns the position meant for the right one. */
+  /**
+   * If the characters on both sides of `at` were inserted concurrently, returns the intended position of the
+   * right-hand one.
+   */
   collision(at: number): number | undefined {
     const [left, right] = [this.idAt(at - 1), this.idAt(at)]
     if (left === null || right === null || left.client === right.client) return undefined
@@ -42,8 +45,8 @@ export class Authorship {
   }
 
   /**
-   * Returns where the author of a character next to `at` saw its neighbor. Skips their own deleted
-   * characters.
+   * Returns the position of the neighbor that a character next to `at` had when its author inserted it. Skips
+   * that author's deleted characters.
    */
   private neighbour(id: Y.ID, side: -1 | 0, at: number, skipped = 0): number | undefined {
     const item = Y.getItem(this.text.doc!.store, id)

@@ -23,7 +23,10 @@ const NEW_LINK_END = '](https://)'
 /** The opening and closing delimiters that commands insert, in that order and with nothing in between. */
 const PAIRS = Object.entries({ [FENCE]: '\n```', '**': '**', '~~': '~~', '*': '*', '`': '`', [LINK]: '](' })
 
-/** Origin of a repair that inserts. It corrects the user's latest edit, and is undone with it. Undo ignores the others. */
+/**
+ * Transaction origin for repairs that insert text. They amend the user's latest edit, and are undone with it.
+ * Undo ignores other repairs.
+ */
 const AMENDMENT = 'amendment'
 
 /** A shared text with this user's undo history. */
@@ -96,7 +99,7 @@ export function repair(
   const inTables = planTables(before, doc, changed, new Authorship(text), cause, memory)
   const splices = [...inTables, ...new Repair(doc, new Authorship(text), changes, undone).plan()]
   if (splices.length === 0) return
-  // Text that was rescued for other users must not disappear with this user's next undo.
+  // Text recovered on behalf of other users must survive this user's next undo.
   const amends = (inTables.length === 0 || cause === 'remote') && splices.some(({ insert }) => insert)
   if (amends) {
     undoManager.addTrackedOrigin(AMENDMENT)
@@ -132,7 +135,7 @@ interface Pair {
   closer: Part
 }
 
-/** True if a step had inserted something, even if others have deleted that since. */
+/** True if a step inserted anything, even if others have since deleted it. */
 const hadInsertions = (step: UndoStep): boolean =>
   [...(step?.insertions.clients ?? [])].some(([client, ranges]) =>
     ranges.some(({ clock, len }) => !Y.isDeleted(step!.deletions, Y.createID(client, clock + len - 1))),
@@ -319,7 +322,7 @@ class Repair {
     else if (isWrappedLink || markerAt(between, 0) === between) this.relocate(second.opener, first.opener.from)
     else if (closers && this.collides(closers, false)) this.remove(second.mark === LINK ? first : second)
     else if ([first.mark, second.mark].includes(FENCE)) return
-    // Code and links cannot be split, so the other format gives way.
+    // Code and links cannot be split, so they take precedence over the other format.
     else if (/^[*~]/.test(first.mark) && !/^[*~]/.test(second.mark))
       this.relocate(first.closer, second.opener.from - Number(between.endsWith(' ')))
     else if (first.mark === '`' || !/^[*~]/.test(second.mark)) {
@@ -338,12 +341,15 @@ class Repair {
     if (mark !== LINK || this.has(closer.from, NEW_LINK_END)) this.splices.push(opener, closer)
   }
 
-  /** Moves a delimiter if it is ours. Otherwise its author does. */
+  /** Moves a delimiter if this user inserted it. Otherwise its author's editor moves it. */
   private relocate({ from, to }: Part, at: number): void {
     if (this.history.isOwn(from)) this.splices.push({ from: at, to: at, insert: this.doc.sliceString(from, to) }, { from, to })
   }
 
-  /** True if this change made two insertions meet at `at`. An undo leaves no evidence, so the markup must be meaningless. */
+  /**
+   * True if this change made two insertions collide at `at`. An undo leaves no trace of a collision, so in
+   * that case the markup must also be meaningless.
+   */
   private collides(at: number, isMeaningless: boolean): boolean {
     const { changes, history } = this
     if (this.undone === null) return changes.some(({ from, to }) => from <= at && at <= to) && history.collision(at) !== undefined
@@ -355,7 +361,7 @@ class Repair {
     return this.doc.sliceString(at, at + markup.length) === markup
   }
 
-  /** True if `markup` is at this position and was inserted in one piece. */
+  /** True if `markup` is at this position and was inserted as a unit. */
   private hasWhole(at: number, markup: string): boolean {
     return (
       this.has(at, markup) && [...markup.slice(1)].every((_, index) => this.history.insertedNext(at + index) === at + index + 1)

@@ -2,7 +2,7 @@
 
 import type { ChangeDesc, Text } from '@codemirror/state'
 
-/** What a change did to a character, a cell or a row. */
+/** How a change affected a character, cell or row. */
 type DiffStatus = 'kept' | 'deleted' | 'inserted'
 
 /** A character. `at` is its position after the change, or the position where it was deleted. */
@@ -38,7 +38,7 @@ export class Segment {
     return [this.text(({ fate }) => fate === 'deleted'), this.before].includes(copy.after)
   }
 
-  /** True if it was deleted from end to end, unlike a cell that only lost its pipe. */
+  /** True if it was deleted entirely, unlike a cell that only lost its pipe. */
   get isDeletedWhole(): boolean {
     const { length } = this.chars
     const last = this.chars[length - 1]!

@@ -22,7 +22,10 @@ export interface Splice {
   insert?: string
 }
 
-/** A column after the repair: its index in the diff, and the index of the column that it was before the change. */
+/**
+ * A column after the repair: its index in the diff, and the index of the corresponding column before the
+ * change.
+ */
 interface Column {
   index: number
   source: number | undefined
@@ -171,7 +174,7 @@ class TableRepair {
     const tail = row.cells.length === this.oldIndex() ? this.ownText(row.tail) : '|'
     const whole = `${row.before.split('|')[0]}${cells.map(cell => (cell ? this.ownText(cell) : NEW_CELL)).join('')}${tail}`
     const copies = this.rows.filter(({ fate }) => fate === 'inserted')
-    // Nothing was stranded, or the user who undid has repaired it.
+    // Nothing was stranded, or the user who performed the undo has already repaired it.
     if (copies.some(({ after }) => after === whole)) return
     const restored = this.cause === 'undo' && this.rows.filter(({ fate }) => fate !== 'kept').length === 2 && copies[0]
     if (
@@ -222,7 +225,7 @@ class TableRepair {
     const isStranded = this.isInSync(row) && this.hasStrandedTail(row)
     if (isStranded && this.cause === 'undo') this.splices.push({ from: from + 1, to })
     if (isStranded && this.cause === 'reconnect') this.insert(from + 1, RESCUE_ROW)
-    // Its author has moved it to the right place after all.
+    // Its author has since moved it to the correct position.
     if (this.cause === 'remote' && row.after === RESCUE_ROW && chars.length > 1 && this.history.isOwn(from))
       this.splices.push(row)
   }
@@ -259,12 +262,12 @@ class TableRepair {
     for (const { at } of chars.filter(this.isStranded)) this.append({ from: at, to: at + 1 })
   }
 
-  /** Returns a deleted cell without the text that other editors have to rescue. */
+  /** Returns a deleted cell without the text that other editors are responsible for recovering. */
   private ownText(cell: Segment): string {
     return cell.text((character, index) => index === 0 || character.fate === 'deleted' || this.isStranded(character))
   }
 
-  /** True if a character in a deleted cell is this editor's to rescue. */
+  /** True if this editor is responsible for recovering a character in a deleted cell. */
   private readonly isStranded = ({ fate, at }: DiffChar): boolean =>
     fate === 'kept' && (this.cause === 'undo' || !this.memory.isLive || this.history.isOwn(at))
 
@@ -300,7 +303,10 @@ class TableRepair {
     this.append({ from: at, to: at, insert })
   }
 
-  /** Joins adjacent splices of one kind, because Yjs destroys a surrogate pair that is changed in halves. */
+  /**
+   * Joins adjacent splices of the same kind, because Yjs corrupts a surrogate pair whose halves are changed
+   * separately.
+   */
   private append({ from, to, insert = '' }: Splice): void {
     const last = this.splices.at(-1)
     const joined = last?.to === from && !last.insert === !insert ? this.splices.pop() : undefined

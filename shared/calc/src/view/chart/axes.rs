@@ -70,7 +70,7 @@ pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: Chart
     let mut after = AFTER;
     if is_bar || is_scatter {
         after = after.max(across.max_label_width(LETTERS) / 2.0 - LETTERS / 2.0);
-        // The first label extends as far to the left.
+        // The first label overhangs by the same amount on the left.
         width -= after - AFTER + (after - beside).max(0.0);
         beside = beside.max(after);
     }

@@ -131,9 +131,9 @@ impl Values {
     ///
     /// # Errors
     ///
-    /// [`PlotError::Deleted`] if the cells were deleted, [`PlotError::TooMany`] or [`PlotError::TooManySeries`] if there
-    /// are too many. [`PlotError::NoNumbers`] or [`PlotError::NoCoordinates`] if the numbers that the chart needs are
-    /// missing.
+    /// [`PlotError::Deleted`] if the cells were deleted, [`PlotError::TooMany`] or
+    /// [`PlotError::TooManySeries`] if there are too many. [`PlotError::NoNumbers`] or
+    /// [`PlotError::NoCoordinates`] if the numbers that the chart needs are missing.
     pub fn plot(&self, workbook: &Workbook, sheet: &Sheet, chart: &Chart) -> Result<Plot, PlotError> {
         let Chart { kind, size, stacking, .. } = *chart;
         let mut plot = Plot {

@@ -60,8 +60,8 @@ impl Plot {
     ///
     /// # Errors
     ///
-    /// [`PlotError`] if the numbers do not suit this kind of chart: they fit on no axis, there are too many bars
-    /// or slices, or a pie has negative numbers or only zeros.
+    /// [`PlotError`] if the numbers do not suit this kind of chart: no axis can represent them, there are too
+    /// many bars or slices, or a pie has negative numbers or only zeros.
     pub fn svg(&self, is_dark: bool) -> Result<String, PlotError> {
         if !self.kind.plots_data() {
             return Ok(self.object_svg());

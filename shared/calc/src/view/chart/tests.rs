@@ -136,7 +136,7 @@ fn number() -> impl Strategy<Value = Option<f64>> {
 
 proptest! {
     #[test]
-    fn any_numbers_yield_an_image_or_an_error(
+    fn arbitrary_numbers_never_crash_chart_rendering(
         kind in kinds(),
         size in [160u32..700, 160u32..700],
         table in (1usize..6, 1usize..40).prop_flat_map(|(series, points)| {

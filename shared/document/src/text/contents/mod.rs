@@ -26,7 +26,7 @@
 //! # Layout
 //!
 //! - `tree`: shared types and their content.
-//! - `json`, `xml`, `words`: their conversion to JSON, markup and text.
+//! - `json`, `xml`, `plain_text`: their conversion to JSON, markup and text.
 //! - `formats`: text formats, with a limit on their repetition.
 
 pub(crate) mod formats;

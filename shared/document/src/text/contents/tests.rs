@@ -86,7 +86,7 @@ fn maps_and_arrays_without_text_convert_to_json() {
 }
 
 #[test]
-fn plain_text_allows_extra_data_but_not_a_second_text() {
+fn plain_text_document_allows_only_one_text_root() {
     let (text, _, is_plain) = read(|txn| {
         txn.get_or_insert_text("content").insert(txn, 0, "letters");
         txn.get_or_insert_map("settings").insert(txn, "font", "serif");

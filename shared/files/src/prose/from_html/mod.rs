@@ -1,7 +1,7 @@
 //! Converts HTML to Markdown, using `htmd` for parsing and output.
 //!
 //! Word processors and browsers emit presentational HTML: bold via styles, tables without headers, nested
-//! lists outside their items. The HTML is therefore first normalized to a few simple tags. `look` reads the
+//! lists outside their items. The HTML is therefore first normalized to a few simple tags. `style` reads the
 //! styles and `writer` emits the tags.
 
 mod style;

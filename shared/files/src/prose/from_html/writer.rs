@@ -6,7 +6,7 @@ use crate::prose::escape_markup;
 /// An element whose `title` is already Markdown.
 pub(super) const SOURCE_TAG: &str = "markdown-source";
 
-/// Placeholder for an ampersand that needs no escaping. `htmd` escapes them all, even in link URLs.
+/// Placeholder for an ampersand that needs no escaping. `htmd` escapes every ampersand, even in link URLs.
 pub(super) const AMPERSAND: &str = "\u{fdd0}";
 
 /// The context the next text is written in.

@@ -65,7 +65,7 @@ impl<R: Replies> NodeLink<R> {
     /// Sends a request and waits for the result until `deadline`.
     pub async fn send(&self, request: LinkRequest, deadline: Instant) -> RequestResult<R> {
         let answer = self.queue(request, deadline).await?;
-        let late = |_| Err(Failure::Unknown("no response before the deadline".to_owned()));
+        let late = |_| Err(Failure::Unknown("timed out waiting for a response".to_owned()));
         timeout_at(deadline, answer).await.unwrap_or_else(late)
     }
 

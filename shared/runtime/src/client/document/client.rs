@@ -215,8 +215,8 @@ impl DocumentClient {
         Ok([about_state.into_result()?, page.into_result()?])
     }
 
-    /// Builds the command that reads the state header ([`StoredState::decode_header`]). The reply is empty if there
-    /// is no state.
+    /// Builds the command that reads the state header ([`StoredState::decode_header`]). The reply is empty if
+    /// there is no state.
     pub fn state_header_command(&self) -> Command {
         Command::new("GETRANGE").key(self.id.state_key()).int(0).int(HEADER_BYTES as i64 - 1)
     }

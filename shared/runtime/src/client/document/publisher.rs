@@ -153,14 +153,14 @@ fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
     }
 }
 
-/// The sequence number of an edit still waiting for capacity. Closes the number on drop.
+/// The sequence number of an edit still waiting for capacity. Marks the edit as closed on drop.
 struct SequenceGuard<'a> {
     unsaved: &'a UnsavedTracker,
     number: u64,
 }
 
 impl SequenceGuard<'_> {
-    /// Transfers responsibility for closing the number to the [`UnsavedEdit`].
+    /// Transfers responsibility for closing the edit to the [`UnsavedEdit`].
     fn disarm(self) {
         std::mem::forget(self);
     }

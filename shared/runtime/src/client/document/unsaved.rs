@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// Numbers a document client's edits. An edit stays open until it is saved or abandoned.
+/// Assigns sequence numbers to a document client's edits. An edit stays open until it is saved or abandoned.
 #[derive(Debug, Default)]
 pub(super) struct UnsavedTracker {
     state: Mutex<State>,

@@ -74,7 +74,7 @@ mod tests {
     use crate::time::Duration;
 
     #[test]
-    fn hot_key_survives_eviction_and_expired_lease_serves_nothing() {
+    fn hot_key_stays_cached_until_lease_expires() {
         let (mut store, now) = (Store::new(20 * ENTRY_BYTES), Instant::now());
         let end = now + Duration::from_secs(1);
         store.trusted_until = Some(end);

@@ -21,7 +21,8 @@ pub enum SubscriptionEvent {
     /// Messages may be missed from here on: the connection was lost, the slot moved, or the reader fell
     /// behind.
     Lost,
-    /// Delivery has resumed. Always follows an [`SubscriptionEvent::Lost`]. Messages sent in between are in the log.
+    /// Delivery has resumed. Always follows a [`SubscriptionEvent::Lost`]. Messages sent in between are in
+    /// the log.
     Resumed,
 }
 
