@@ -11,6 +11,7 @@ use rustidocs_document::users::Access;
 use serde_json::{Value, json};
 
 use super::prompts::run_after_prompt;
+use super::welcome::Welcome;
 use super::{App, AppMsg};
 use crate::command_line::{self, Defaults, DesktopArgs};
 use crate::i18n::tr;
@@ -34,6 +35,41 @@ pub struct LaunchContext {
 }
 
 impl App {
+    /// Shows the welcome screen if the user has never chosen or used a server.
+    pub(super) fn welcome_new_user(&mut self, sender: &ComponentSender<App>) {
+        let is_new = self.start.defaults.logins.is_empty() && self.memory.list().is_empty();
+        if is_new && !self.start.flags.has_destination() {
+            let to = sender.input_sender().clone();
+            let welcome = self.welcome.insert(Welcome::new(move |link| to.emit(AppMsg::Connect(link))));
+            self.window.show_welcome(Some(welcome.widget()));
+            welcome.focus();
+        }
+    }
+
+    /// Checks that a link's server responds, without using up an invitation.
+    pub(super) fn try_server(&mut self, link: PageAddress, sender: &ComponentSender<App>) {
+        let Some(welcome) = &mut self.welcome else { return };
+        let server = PageAddress { server: link.server.clone(), document: None, token: None };
+        welcome.show_connecting(link);
+        self.sign_in(server, false, sender);
+    }
+
+    /// Handles the outcome of a document list request: leaves the welcome screen, or explains the failure.
+    pub(super) fn update_welcome(&mut self, error: Option<&DirectoryError>, sender: &ComponentSender<App>) {
+        let Some(welcome) = &self.welcome else { return };
+        match (error, &welcome.link) {
+            (None, _) | (Some(DirectoryError::Barred(_)), Some(PageAddress { token: Some(_), .. })) => {
+                if let Some(link) = self.welcome.take().and_then(|welcome| welcome.link) {
+                    sender.input(AppMsg::SignIn(link, true));
+                }
+                self.window.show_welcome(None);
+            }
+            // The user did not ask for the default server.
+            (_, None) => {}
+            (Some(error), _) => welcome.show_error(error, self.server.host_and_port()),
+        }
+    }
+
     /// Connects to a link's server and remembers the link. An invitation is first exchanged for a session.
     pub(super) fn sign_in(&mut self, link: PageAddress, is_remembered: bool, sender: &ComponentSender<App>) {
         let (logins, wake) = (Logins::new(&self.start.state), self.wake.clone());

@@ -344,6 +344,8 @@ impl App {
         if let Some(news) = document {
             self.handle_document_events(news, sender);
         }
+        // A hidden page may still hold edits that the session was too busy to accept.
+        self.hidden.iter().for_each(|hidden| hidden.page.emit(PageInput::Retry));
         if let Some(answer) = &directory {
             self.update_welcome(answer.as_ref().err(), sender);
         }

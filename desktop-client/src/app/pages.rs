@@ -131,7 +131,10 @@ impl App {
     pub(super) fn handle_hidden_output(&mut self, page: OpeningId, output: PageOutput) {
         match output {
             PageOutput::Notice(message) => self.window.toast(&message),
-            PageOutput::Failed(_) => self.hidden.retain(|hidden| hidden.handle.opening_id != page),
+            PageOutput::Failed(_) => {
+                self.hidden.retain(|hidden| hidden.handle.opening_id != page);
+                self.release_closed_pages();
+            }
             _ => {}
         }
     }
@@ -178,6 +181,15 @@ impl App {
 }
 
 impl OpenDocument {
+    /// Returns the caret or cell selection, for [`PageInput::Place`].
+    pub(super) fn position(&self) -> Option<serde_json::Value> {
+        match &self.page {
+            _ if !self.ready => self.place.clone(),
+            Page::Text(page) => page.model().position(),
+            Page::Sheet(page) => page.model().position(),
+        }
+    }
+
     fn is(&self, id: &DocumentId, kind: DocumentKind) -> bool {
         self.handle.document == *id && self.handle.kind == kind
     }

@@ -4,7 +4,7 @@ use adw::prelude::*;
 use relm4::adw;
 use relm4::prelude::*;
 
-use super::{App, Page};
+use super::App;
 use crate::session::startup_cache::LastDocument;
 use crate::text::preferences::{load, store};
 
@@ -79,11 +79,7 @@ impl App {
     /// Saves which document is open and the user's position in it.
     pub(super) fn save_last_document(&self) {
         let Some(open) = &self.open else { return };
-        let place = match &open.page {
-            _ if !open.ready => open.place.clone(),
-            Page::Text(page) => page.model().position(),
-            Page::Sheet(page) => page.model().position(),
-        };
+        let place = open.position();
         self.memory.save_last(&LastDocument { document: open.handle.document.to_string(), place });
     }
 }

@@ -110,15 +110,20 @@ impl App {
     /// Starts using a new name.
     pub(super) fn rename_user(&mut self, name: String, sender: &ComponentSender<App>) {
         store(NAME, &name);
+        self.window.comments.set_name(&name);
         self.person.name = name;
         self.introduce_user();
         // A member's connection keeps the name that it started with.
         if let Some(open) = self.open.as_ref().filter(|open| open.status.access.member.is_some()) {
             let (id, kind) = (open.handle.document.clone(), open.handle.kind);
             self.commit_input();
+            let place = open.position();
             self.hidden.clear();
             self.close_page();
             self.open(id, kind, false, sender);
+            if let Some(open) = &mut self.open {
+                open.place = place;
+            }
         }
     }
 }

@@ -1,10 +1,8 @@
 //! The welcome screen, shown until the app has a server to connect to.
 
 use adw::prelude::*;
-use relm4::prelude::*;
-use relm4::{Sender, adw, gtk};
+use relm4::{adw, gtk};
 
-use super::{App, AppMsg};
 use crate::i18n::tr;
 use crate::session::DirectoryError;
 use crate::session::url::PageAddress;
@@ -22,56 +20,12 @@ pub(super) struct Welcome {
     field: gtk::Entry,
     status: gtk::Label,
     /// The link being tried. It is not saved until its server responds.
-    link: Option<PageAddress>,
-}
-
-impl App {
-    /// Shows the welcome screen if the user has never chosen or used a server.
-    pub(super) fn welcome_new_user(&mut self, sender: &ComponentSender<App>) {
-        let is_new = self.start.defaults.logins.is_empty() && self.memory.list().is_empty();
-        if is_new && !self.start.flags.has_destination() {
-            let welcome = self.welcome.insert(Welcome::new(sender.input_sender().clone()));
-            self.window.show_welcome(Some(welcome.root.upcast_ref()));
-            welcome.field.grab_focus();
-        }
-    }
-
-    /// Checks that a link's server responds, without using up an invitation.
-    pub(super) fn try_server(&mut self, link: PageAddress, sender: &ComponentSender<App>) {
-        let Some(welcome) = &mut self.welcome else { return };
-        let server = PageAddress { server: link.server.clone(), document: None, token: None };
-        welcome.link = Some(link);
-        show_status(&welcome.status, tr("Connecting…"), "dim-label");
-        self.sign_in(server, false, sender);
-    }
-
-    /// Handles the outcome of a document list request: leaves the welcome screen, or explains the failure.
-    pub(super) fn update_welcome(&mut self, error: Option<&DirectoryError>, sender: &ComponentSender<App>) {
-        let Some(welcome) = &self.welcome else { return };
-        let message = match (error, &welcome.link) {
-            (None, _) | (Some(DirectoryError::Barred(_)), Some(PageAddress { token: Some(_), .. })) => {
-                if let Some(link) = self.welcome.take().and_then(|welcome| welcome.link) {
-                    sender.input(AppMsg::SignIn(link, true));
-                }
-                return self.window.show_welcome(None);
-            }
-            // The user did not ask for the default server.
-            (_, None) => return,
-            (Some(DirectoryError::Barred(_)), _) => {
-                tr("This server is private. Ask its administrator for an invitation link.").to_owned()
-            }
-            (Some(DirectoryError::Unreachable), _) => {
-                let server = self.server.host_and_port();
-                tr!("Can’t connect to {server}. Check the address and your connection.", server)
-            }
-            (Some(error), _) => error.to_string(),
-        };
-        show_status(&welcome.status, &message, "error");
-    }
+    pub(super) link: Option<PageAddress>,
 }
 
 impl Welcome {
-    fn new(to: Sender<AppMsg>) -> Welcome {
+    /// Calls `on_connect` with the link that the user enters.
+    pub(super) fn new(on_connect: impl Fn(PageAddress) + Clone + 'static) -> Welcome {
         let prompt = tr("Server address or invitation link");
         let field: gtk::Entry = named(prompt);
         field.set_placeholder_text(Some("https://docs.example.com"));
@@ -81,7 +35,7 @@ impl Welcome {
         let status = label("", "error");
         let (input, problem) = (field.buffer(), status.clone());
         let submit = move || match PageAddress::from_input(&input.text()) {
-            Some(link) => to.emit(AppMsg::Connect(link)),
+            Some(link) => on_connect(link),
             None => show_status(&problem, tr("Enter an address such as docs.example.com."), "error"),
         };
         let on_enter = submit.clone();
@@ -107,6 +61,33 @@ impl Welcome {
         root.append(&adw::HeaderBar::builder().css_classes(["flat"]).build());
         root.append(&page);
         Welcome { root, field, status, link: None }
+    }
+
+    pub(super) fn widget(&self) -> &gtk::Widget {
+        self.root.upcast_ref()
+    }
+
+    pub(super) fn focus(&self) {
+        self.field.grab_focus();
+    }
+
+    pub(super) fn show_connecting(&mut self, link: PageAddress) {
+        self.link = Some(link);
+        show_status(&self.status, tr("Connecting…"), "dim-label");
+    }
+
+    /// Explains why connecting to a server failed.
+    pub(super) fn show_error(&self, error: &DirectoryError, server: &str) {
+        let message = match error {
+            DirectoryError::Barred(_) => {
+                tr("This server is private. Ask its administrator for an invitation link.").to_owned()
+            }
+            DirectoryError::Unreachable => {
+                tr!("Can’t connect to {server}. Check the address and your connection.", server)
+            }
+            _ => error.to_string(),
+        };
+        show_status(&self.status, &message, "error");
     }
 }
 

@@ -13,14 +13,16 @@ use shared::names::DocumentId;
 use super::type_ahead::TypeAhead;
 use super::{App, AppMsg};
 use crate::i18n::tr;
+use crate::page::PageInput;
 use crate::session::collaborator::Peer;
 use crate::session::status::DocumentStatus;
 use crate::session::{Collaborator, Listing};
-use crate::ui::accessible::{icon_button, menu_button, named};
+use crate::ui::accessible::{menu_button, named};
 use crate::ui::adaptive::show_if_fits;
 use crate::ui::banner::Banner;
 use crate::ui::collaborators::Collaborators;
 use crate::ui::comments::Comments;
+use crate::ui::icons::flat_button;
 use crate::ui::other_roots::OtherRootsBanner;
 use crate::ui::sidebar::Sidebar;
 use crate::ui::status_bar::StatusBar;
@@ -87,9 +89,9 @@ impl MainWindow {
             .fold_policy(adw::FlapFoldPolicy::Auto)
             .separator(&gtk::Separator::new(gtk::Orientation::Vertical))
             .build();
-        let share = icon_button("emblem-shared-symbolic", tr("Share"));
+        let share = flat_button("share", tr("Share"));
         share.set_action_name(Some("win.share"));
-        let header = page_header(&flap, &title, &people, &share);
+        let header = page_header(&flap, &title, &share, &main_menu(sender));
         let content = gtk::Box::builder()
             .orientation(gtk::Orientation::Vertical)
             .hexpand(true)
@@ -102,6 +104,7 @@ impl MainWindow {
         let comments =
             Comments::new(&stack, status.clone(), move |words| notices.emit(AppMsg::Notice(words)));
         header.pack_end(&show_if_fits(comments.button()));
+        header.pack_end(&show_if_fits(people.widget()));
         content.append(comments.widget());
         content.append(other_roots.widget());
         content.append(banner.widget());
@@ -277,6 +280,7 @@ impl MainWindow {
         self.banner.set_message(status.banner().as_deref());
         self.other_roots.set_removable(status.access.role == AccessRole::Admin);
         let actions = [
+            ("comment", AccessRole::Comment),
             ("history", AccessRole::Write),
             ("rename-open", AccessRole::Write),
             ("delete-open", AccessRole::Admin),
@@ -311,8 +315,8 @@ impl MainWindow {
 fn page_header(
     flap: &adw::Flap,
     title: &adw::WindowTitle,
-    people: &Collaborators,
     share: &gtk::Button,
+    menu: &gtk::MenuButton,
 ) -> adw::HeaderBar {
     let toggle: gtk::ToggleButton = named(tr("Show documents"));
     toggle.set_icon_name("sidebar-show-symbolic");
@@ -328,9 +332,8 @@ fn page_header(
     // The page header has no window controls on the side next to an open sidebar.
     flap.bind_property("folded", &header, "show-start-title-buttons").sync_create().build();
     header.pack_start(&toggle);
-    header.pack_end(&main_menu());
+    header.pack_end(menu);
     header.pack_end(&show_if_fits(share));
-    header.pack_end(&show_if_fits(people.widget()));
     header
 }
 
@@ -358,7 +361,7 @@ fn sidebar_pane(sidebar: &Sidebar) -> gtk::Box {
     side
 }
 
-fn main_menu() -> gtk::MenuButton {
+fn main_menu(sender: &ComponentSender<App>) -> gtk::MenuButton {
     let document = gio::Menu::new();
     document.append(Some(tr("_Find…")), Some("win.find"));
     document.append(Some(tr("Comments")), Some("win.comments"));
@@ -393,5 +396,23 @@ fn main_menu() -> gtk::MenuButton {
     button.set_icon_name("open-menu-symbolic");
     button.set_menu_model(Some(&menu));
     button.set_primary(true);
+    if let Some(popover) = button.popover() {
+        return_focus_on_close(&popover, sender.input_sender().clone());
+    }
     button
+}
+
+/// Focuses the page if the focus is left inside a closed menu, where keys would be lost.
+fn return_focus_on_close(menu: &gtk::Popover, to: relm4::Sender<AppMsg>) {
+    menu.connect_closed(move |menu| {
+        let (menu, to) = (menu.clone(), to.clone());
+        // The chosen action runs first, and may move the focus itself.
+        glib::idle_add_local_once(move || {
+            let Some(root) = menu.root().filter(|_| !menu.is_visible()) else { return };
+            if root.focus().is_some_and(|focus| focus.is_ancestor(&menu)) {
+                root.set_focus(gtk::Widget::NONE);
+                to.emit(AppMsg::ToPage(PageInput::Focus));
+            }
+        });
+    });
 }

@@ -170,7 +170,9 @@ impl Figures {
     /// Watches the nearby figures' workbooks. Each new watch starts with a notification.
     fn watch_nearby(self: &Rc<Self>) {
         let (known, mut watched) = (self.known.borrow(), self.watched.borrow_mut());
-        let near = known.iter().filter(|(_, it)| it.is_near && !it.answer.is_empty());
+        // A hidden page catches up when it is shown again.
+        let is_shown = self.view.root().is_some();
+        let near = known.iter().filter(|(_, it)| is_shown && it.is_near && !it.answer.is_empty());
         let workbooks: Vec<&String> = near.filter_map(|(subject, _)| subject.workbook()).collect();
         let is_dark = adw::StyleManager::default().is_dark();
         let is_same_theme = self.is_dark.replace(is_dark) == is_dark;

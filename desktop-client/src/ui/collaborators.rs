@@ -29,7 +29,7 @@ impl Collaborators {
     /// Creates an empty, hidden widget.
     #[expect(clippy::new_without_default, reason = "`Default` should not create widgets")]
     pub fn new() -> Collaborators {
-        let discs = gtk::Box::builder().valign(gtk::Align::Center).build();
+        let discs = gtk::Box::builder().spacing(2).valign(gtk::Align::Center).build();
         let list: gtk::ListBox = named(tr("People in this document"));
         list.set_selection_mode(gtk::SelectionMode::None);
         list.add_css_class("people");

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use shared::names::DocumentId;
 
 use super::accessible::named;
+use super::adaptive::wrap_box;
 use super::panel::{Panel, PanelResult, format_date_time, join_details, local_time, name_of, row};
 use super::{changes, dialogs};
 use crate::i18n::tr;
@@ -37,7 +38,7 @@ struct HistoryDialog {
     path: String,
     /// The current version, and then a row for each of `versions`.
     list: gtk::ListBox,
-    legend: gtk::FlowBox,
+    legend: gtk::Box,
     view: adw::Bin,
     handle: DocumentHandle,
     is_markdown: bool,
@@ -54,8 +55,8 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     let (list, view): (gtk::ListBox, _) =
         (named(tr("Versions")), adw::Bin::builder().hexpand(true).vexpand(true).build());
     list.add_css_class("navigation-sidebar");
-    let legend =
-        gtk::FlowBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["toolbar"]).build();
+    let legend = wrap_box(Vec::<gtk::Widget>::new());
+    legend.add_css_class("version-authors");
     let column =
         |width| gtk::Box::builder().orientation(gtk::Orientation::Vertical).width_request(width).build();
     let (left, right) = (column(250), column(300));
@@ -233,7 +234,7 @@ impl Panel<HistoryDialog> {
         restore.get().inspect(|restore| restore.set_sensitive(place > 0));
         let is_rendered = self.parts.is_markdown && mode.get() != HistoryMode::Source;
         view.set_child(changes::view(&changes, is_rendered, &self.parts.handle).as_ref());
-        while let Some(child) = legend.child_at_index(0) {
+        while let Some(child) = legend.first_child() {
             legend.remove(&child);
         }
         let since = before

@@ -11,6 +11,8 @@ use relm4::gtk::gdk_pixbuf::Pixbuf;
 use relm4::gtk::prelude::*;
 use relm4::gtk::{cairo, gdk, gio, glib};
 
+use super::accessible::named;
+
 /// An icon's width and height, in pixels.
 const SIZE: i32 = 20;
 
@@ -20,6 +22,16 @@ static PATHS: LazyLock<BTreeMap<&str, &str>> =
 /// Creates an icon widget.
 pub(crate) fn icon(name: &'static str) -> gtk::DrawingArea {
     icon_with(name, |_, _| {})
+}
+
+/// Creates a flat icon button whose label is its tooltip. Clicking it does not move keyboard focus.
+pub(crate) fn flat_button(name: &'static str, label: &str) -> gtk::Button {
+    let button: gtk::Button = named(label);
+    button.set_child(Some(&icon(name)));
+    button.set_css_classes(&["flat", "image-button"]);
+    button.set_focus_on_click(false);
+    button.set_tooltip_text(Some(label));
+    button
 }
 
 /// Creates an icon widget that `decorate` also draws on.

@@ -89,12 +89,14 @@ pub fn open(
 ) {
     let (page, form) = (
         adw::PreferencesPage::new(),
-        adw::PreferencesGroup::builder().title(tr("Guest access")).visible(access.links).build(),
+        adw::PreferencesGroup::builder().title(tr("New guest link")).visible(access.links).build(),
     );
     let people = Rows::add_to(&page, "");
     let address = Rows::add_to(&page, "");
+    // Above the form, so that a new link is visible without scrolling.
+    let made = Rows::add_to(&page, "");
     page.add(&form);
-    let (made, links) = (Rows::add_to(&page, ""), Rows::add_to(&page, tr("Links")));
+    let links = Rows::add_to(&page, tr("Links"));
     let parts =
         ShareDialog { id: path_segment(id.as_str()), member: access.member.clone(), people, made, links };
     let panel = Panel::open(
@@ -113,7 +115,7 @@ pub fn open(
     if !access.links {
         return;
     }
-    let (role, end) = (choice_row(tr("Anyone with the link"), &ROLES), choice_row(tr("Expires"), &ENDS));
+    let (role, end) = (choice_row(tr("Role"), &ROLES), choice_row(tr("Expires"), &ENDS));
     let (name, root) = (
         adw::EntryRow::builder().title(tr("Recipient (optional)")).build(),
         server.base_url().unwrap_or_default(),
@@ -133,10 +135,8 @@ pub fn open(
         );
         panel.load_links().await
     });
-    make.set_css_classes(&["pill", "suggested-action"]);
-    make.set_halign(gtk::Align::Center);
-    make.set_margin_top(18);
-    form.add(&make);
+    make.add_css_class("suggested-action");
+    form.set_header_suffix(Some(&make));
     panel.run(async |panel| panel.load_links().await);
     if access.team {
         panel.run(async |panel| panel.load_members().await);

@@ -16,11 +16,11 @@ use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
 
 use super::accessible::{menu_button, named};
-use super::panel::{join_details, local_time};
+use super::panel::{format_date_time, join_details, local_time};
 use crate::i18n::{msgid, tr};
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
 use crate::session::{DirectoryError, DocumentEntry, ListFilter};
-use crate::ui::icons::drawing_area;
+use crate::ui::icons::icon;
 
 /// Time allowed for GTK to lay out new rows: a few frames.
 const LAYOUT_WAIT: Duration = Duration::from_millis(120);
@@ -361,7 +361,8 @@ fn with_details(row: Row) -> Row {
         None => join_details(&[if about.starred { "★" } else { "" }, &about.folder, &about.changed_by]),
     };
     let is_this_year = local_time(about.modified, "%Y") == local_time(now_ms(), "%Y");
-    row.time.set_label(&local_time(about.modified, if is_this_year { "%-d %b, %R" } else { "%-d %b %Y" }));
+    row.time.set_label(&local_time(about.modified, if is_this_year { "%-d %b" } else { "%-d %b %Y" }));
+    row.time.set_tooltip_text(Some(&format_date_time(about.modified)));
     row.time.set_visible(about.modified > 0 && about.excerpt.is_none());
     row.facts.set_label(&words);
     row.facts.set_tooltip_text(Some(&words));
@@ -403,34 +404,10 @@ fn reveal(list: &gtk::ListBox, scroller: &gtk::ScrolledWindow) {
 
 /// A blue page or a green grid, as in the web app. The theme's icons for the two look alike.
 fn kind_icon(kind: DocumentKind) -> gtk::DrawingArea {
-    let (class, lines): (_, &[&[(u8, u8)]]) = match kind {
-        DocumentKind::Text => (
-            "accent",
-            &[
-                &[(4, 1), (12, 1), (16, 5), (16, 19), (4, 19), (4, 0)],
-                &[(7, 9), (13, 9)],
-                &[(7, 13), (13, 13)],
-            ],
-        ),
-        DocumentKind::Sheet => (
-            "success",
-            &[
-                &[(1, 3), (19, 3), (19, 17), (1, 17), (1, 2)],
-                &[(1, 5), (19, 5)],
-                &[(1, 11), (19, 11)],
-                &[(7, 3), (7, 17)],
-                &[(13, 3), (13, 17)],
-            ],
-        ),
+    let (icon, class) = match kind {
+        DocumentKind::Text => (icon("text"), "document-icon"),
+        DocumentKind::Sheet => (icon("sheet"), "success"),
     };
-    let icon = drawing_area(20, 20, move |context, color| {
-        context.set_source_color(color);
-        for line in lines {
-            line.iter().for_each(|(x, y)| context.line_to((*x).into(), (*y).into()));
-            // If drawing fails, the icon is simply blank.
-            let _ = context.stroke();
-        }
-    });
     icon.add_css_class(class);
     icon
 }
@@ -448,7 +425,9 @@ fn row(entry: DocumentEntry) -> Row {
     facts.set_css_classes(&["caption", "dim-label"]);
     let lines =
         gtk::Box::builder().orientation(gtk::Orientation::Vertical).valign(gtk::Align::Center).build();
-    lines.append(&label);
+    let above = gtk::Box::builder().spacing(4).build();
+    above.append(&label);
+    lines.append(&above);
     let time = gtk::Label::builder().css_classes(["caption", "dim-label", "numeric"]).build();
     let below = gtk::Box::builder().spacing(8).build();
     let offline: gtk::Image = named(tr("Available offline"));
@@ -464,11 +443,11 @@ fn row(entry: DocumentEntry) -> Row {
     let more = menu_button(tr("Document options"));
     more.set_icon_name("view-more-symbolic");
     more.set_valign(gtk::Align::Center);
-    more.set_css_classes(&["flat", "circular", "more"]);
+    more.set_css_classes(&["flat", "more"]);
+    above.append(&more);
     let content = gtk::Box::builder().spacing(10).css_classes(["document-row"]).build();
     content.append(&kind_icon(entry.kind));
     content.append(&lines);
-    content.append(&more);
     let kind = match entry.kind {
         DocumentKind::Text => tr("document"),
         DocumentKind::Sheet => tr("spreadsheet"),

@@ -7,7 +7,7 @@ pub(crate) const ACCENT: (&str, &str) = ("#b0420c", "#f2935c");
 
 /// The app's style sheet.
 const CSS: &str = "
-.document-text, .document-text text { background-color: @view_bg_color; }
+.document-text, .document-text text { background-color: @view_bg_color; color: @view_fg_color; }
 row .wrapping { margin: 6px 0; }
 row > box.header > box.title { min-width: 90px; }
 .tool-bar { border-bottom: 1px solid @borders; }
@@ -23,6 +23,7 @@ row > box.header > box.title { min-width: 90px; }
 .comment-tools:last-child { border-top: 1px solid @borders; }
 .comment-list { padding: 2px 10px 10px; }
 .comment-card { padding: 10px; }
+.comment-byline:not(:nth-child(2)) { margin-top: 8px; }
 .comment-card.current { box-shadow: 0 0 0 2px @warning_bg_color; }
 .comment-card menubutton button { min-width: 18px; padding: 0 2px; }
 .comment-quote, button.comment-quote { border-left: 3px solid @warning_bg_color; border-radius: 0; padding: 0 8px; font-weight: normal; }
@@ -40,16 +41,15 @@ row > box.header > box.title { min-width: 90px; }
 .conflicts { background-color: alpha(@warning_bg_color, 0.22); padding: 6px 12px; }
 .conflicts scrollbar { background: none; }
 .conflicts button { min-height: 20px; padding: 4px 10px; }
-.person { min-width: 26px; min-height: 26px; border-radius: 999px; font-size: 0.8em; font-weight: bold;
-          border: 2px solid @headerbar_bg_color; margin-left: -6px; }
-.person:first-child { margin-left: 0; }
+.person { min-width: 28px; min-height: 28px; border-radius: 999px; font-size: 0.8em; font-weight: bold; }
 .name-prompt { padding: 4px 6px 4px 14px; background-color: alpha(@accent_bg_color, 0.15); }
+.version-authors { margin: 6px; }
+.version-authors button { min-height: 22px; padding: 3px 10px; }
 .version-grid > row { padding: 0; }
 .version-grid label { padding: 4px 6px; border: solid @borders; border-width: 0 1px 1px 0; }
 .version-grid .axis { background-color: @window_bg_color; color: alpha(@window_fg_color, 0.75); }
 .people-button > button { padding: 0 6px; min-height: 30px; }
 .people { background: none; }
-.people .person { border: none; margin-left: 0; }
 popover.long-menu modelbutton { min-height: 26px; }
 popover .chosen { font-weight: bold; }
 .formula-bar entry { min-height: 28px; }
@@ -66,7 +66,9 @@ popover .chosen { font-weight: bold; }
 .sidebar-words { padding: 12px; }
 .sidebar-sign-in { margin: 12px; }
 .sidebar-search { margin: 6px 6px 0 6px; }
-.document-row { padding: 3px 0; }
+.document-icon { color: @document_color; }
+.document-row { padding: 2px 0; }
+.document-row .more > button { min-width: 28px; min-height: 20px; padding: 0; }
 .document-row .more { opacity: 0; transition: opacity 120ms; }
 .document-row:hover .more, .document-row:focus-within .more, .document-row .more:checked { opacity: 1; }
 ";
@@ -79,9 +81,10 @@ pub fn load() {
     gtk::style_context_add_provider_for_display(&display, &colors, gtk::STYLE_PROVIDER_PRIORITY_APPLICATION);
     let set_accent = move |style: &adw::StyleManager| {
         let (accent, text) = if style.is_dark() { (ACCENT.1, "#2a1204") } else { (ACCENT.0, "white") };
+        let document = if style.is_dark() { "#86b6ee" } else { "#2f6fb5" };
         colors.load_from_data(&format!(
             "@define-color accent_color {accent}; @define-color accent_bg_color {accent}; \
-             @define-color accent_fg_color {text};"
+             @define-color accent_fg_color {text}; @define-color document_color {document};"
         ));
     };
     set_accent(&adw::StyleManager::default());

@@ -20,7 +20,7 @@ fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
     ana.wait_label("Share “notes”");
     ana.wait_label("Only people with access can open this link.");
     ana.wait_label("Viewer");
-    ana.click("Anyone with the link");
+    ana.click("Role");
     ana.press(&["Down", "Down", "Return"]);
     ana.click("Create link");
     let link = ana.wait_for("a link", |sight| sight.link().is_some()).link().unwrap_or_default();

@@ -199,8 +199,11 @@ impl<'a> Comments<'a> {
         owner: Option<&str>,
         digest: &str,
     ) -> Result<Vec<Command>, CatalogError> {
-        let count = |threads: &Threads| threads.values().map(|it| it.comments.len()).sum::<usize>();
-        if count(new) > count(old)
+        // Only new or longer comments are rejected, so that users can always resolve and delete.
+        let size = |threads: &Threads| -> usize {
+            threads.values().map(|it| serde_json::to_vec(&it.comments).map_or(0, |json| json.len())).sum()
+        };
+        if size(new) > size(old)
             && serde_json::to_vec(new).map_err(corruption_error)?.len() > THREADS_BYTES_MAX
         {
             let words =

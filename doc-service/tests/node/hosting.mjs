@@ -35,7 +35,7 @@ async function makeAndShare (page, kind) {
   await button(page, 'Share').click()
   await button(page, 'Copy link').click()
   await until('the plain address is on the clipboard', async () => await clipboard() === page.url())
-  const role = page.getByRole('combobox', { name: 'Anyone with the link' })
+  const role = page.getByRole('combobox', { name: 'Role' })
   await until('new links are view-only', async () => await role.inputValue() === 'read')
   await role.selectOption('write')
   await button(page, 'Create link').click()

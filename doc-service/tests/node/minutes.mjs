@@ -34,7 +34,7 @@ async function fill (name, content) {
 async function share (role) {
   const before = await clipboard()
   await button(ana, 'Share').click()
-  await ana.getByRole('combobox', { name: 'Anyone with the link' }).selectOption(role)
+  await ana.getByRole('combobox', { name: 'Role' }).selectOption(role)
   await button(ana, 'Create link').click()
   await button(ana, 'Copy').click()
   await until('the link is on the clipboard', async () => await clipboard() !== before)

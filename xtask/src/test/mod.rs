@@ -32,7 +32,8 @@ const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-serv
 const ON_OTHER_SERVERS: &str = "binary(node) & test(::other_server_) \
     | binary(node) & test(/^interop::(replica_of_redis|from_redis|rdb_payloads)::/) \
     | binary(node) & test(/^commands::(consumer_groups::foreign_aof|hyperloglogs::bytes)/) | binary(service) \
-    & test(/::(outage|control|disk|foreign|health|http|lease|race|permissions|saving|two_services|yjs)::/)";
+    & test(/::(outage|control|disk|resp_only|health|http|lease|race|\
+    permissions|saving|two_services|yjs)::/)";
 
 /// The SeaweedFS version, and the tests that run against its S3 API.
 const SEAWEEDFS: &str = "4.18";

@@ -93,8 +93,10 @@ impl Binding {
         let cols = is_whole(Axis::Col) || matches!(part, GridPart::Column(_) | GridPart::ColumnBorder(_));
         match condition {
             "edit" => self.editable.get(),
-            // The comments panel checks the permission.
-            "comment" => true,
+            "comment" => {
+                let window = self.parts.grid.root().and_downcast::<gtk::ApplicationWindow>();
+                window.and_then(|it| it.lookup_action("comment")).is_some_and(|it| it.is_enabled())
+            }
             "link" => self.active_link().is_some(),
             "chart" => self.has_charts(),
             "rows" => rows || !cols,

@@ -37,8 +37,6 @@ pub(super) struct GridFrame<'a> {
     pub(super) scroll: (f64, f64),
     pub(super) width: f64,
     pub(super) height: f64,
-    /// Top of the region being drawn, in pixels.
-    pub(super) top: f64,
 }
 
 /// Theme colors.
@@ -90,7 +88,7 @@ impl GridFrame<'_> {
         let cols = self.model.panes(sheet::Axis::Col, self.scroll.0, left, inside);
         let rows = self.model.panes(sheet::Axis::Row, self.scroll.1, HEADER_HEIGHT, down);
         for (rows, cols) in rows.iter().flat_map(|rows| cols.iter().map(move |cols| (rows, cols))) {
-            (self.scroll, self.top) = ((cols.scroll, rows.scroll), rows.start);
+            self.scroll = (cols.scroll, rows.scroll);
             snapshot.push_clip(&rectangle(cols.start, rows.start, cols.length, rows.length));
             self.draw_cells(widget, snapshot, &colors, &rows.lines, &cols.lines);
             snapshot.pop();
@@ -112,6 +110,7 @@ impl GridFrame<'_> {
         fill(snapshot, &colors.header, 0.0, 0.0, left, HEADER_HEIGHT);
         fill(snapshot, &colors.line, left - 1.0, 0.0, 1.0, self.height);
         fill(snapshot, &colors.line, 0.0, HEADER_HEIGHT - 1.0, self.width, 1.0);
+        self.draw_peer_names(widget, snapshot, scroll);
         self.draw_open_note(widget, snapshot, &colors, scroll);
     }
 
@@ -133,13 +132,13 @@ impl GridFrame<'_> {
         self.draw_merged_cells(widget, snapshot, colors, rows, cols);
         self.draw_borders(snapshot, colors, rows, cols);
         self.draw_filter_buttons(widget, snapshot, colors, cols);
+        self.draw_peers(snapshot);
         self.draw_selection(snapshot, colors);
         self.draw_handles(snapshot, colors);
         self.draw_references(widget, snapshot);
         if let Some(cut) = &self.model.cut {
             self.draw_dashed_outline(snapshot, &colors.text, cut);
         }
-        self.draw_peers(widget, snapshot);
         self.draw_indicators(snapshot, colors, rows, cols);
     }
 
@@ -429,8 +428,7 @@ impl GridFrame<'_> {
         }
     }
 
-    fn draw_peers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
-        let context = widget.pango_context();
+    fn draw_peers(&self, snapshot: &gtk::Snapshot) {
         let model = self.model;
         for peer in &model.peers {
             let (x, y, width, height) = self.selection_rect(&peer.selection.clamped(model.size()));
@@ -438,18 +436,31 @@ impl GridFrame<'_> {
                 fill(snapshot, &with_alpha(&peer.color, 0.10), x, y, width, height);
             }
             outline(snapshot, &peer.color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
-            // Draw the name only in its cell's pane. Another pane may show different rows there.
-            let first = model.pane_start(peer.selection.top_left()).1;
-            let is_hovered = model.hovered.is_some_and(|at| peer.selection.contains(at));
-            if !(peer.named || is_hovered) || first != self.top {
+        }
+    }
+
+    /// Draws each name above its selection, over a header or frozen row if necessary.
+    fn draw_peer_names(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, scroll: (f64, f64)) {
+        let (context, model) = (widget.pango_context(), self.model);
+        for peer in &model.peers {
+            let selection = peer.selection.clamped(model.size());
+            let first = selection.top_left();
+            self.scroll = (
+                model.scroll_of(sheet::Axis::Col, first.col, scroll.0),
+                model.scroll_of(sheet::Axis::Row, first.row, scroll.1),
+            );
+            let ((left, top), (x, y, width, height)) =
+                (model.pane_start(first), self.selection_rect(&selection));
+            let is_visible = x + width > left && y + height > top && x < self.width && y < self.height;
+            let is_named = peer.named || model.hovered.is_some_and(|at| selection.contains(at));
+            if !is_visible || !is_named {
                 continue;
             }
             let name = header(&peer.name, true);
             let (layout, text_height) = self.layouts.layout(&context, &name, NATURAL);
             let flag_width = f64::from(layout.pixel_size().0) + 2.0 * PADDING;
-            // The name is above the cells, or inside them if the header would hide it.
             let flag_height = FLAG_HEIGHT.max(f64::from(text_height));
-            let top = if y - flag_height < self.top { y } else { y - flag_height };
+            let (x, top) = (x.max(left), (y.max(top) - flag_height).max(0.0));
             fill(snapshot, &peer.color, x - 1.0, top, flag_width, flag_height);
             snapshot.save();
             snapshot.translate(&graphene::Point::new((x - 1.0 + PADDING) as f32, top as f32));

@@ -125,7 +125,6 @@ impl WidgetImpl for Grid {
             scroll: self.scroll(),
             width: f64::from(grid.width()),
             height: f64::from(grid.height()),
-            top: HEADER_HEIGHT,
         };
         frame.draw(grid.upcast_ref(), snapshot);
     }

@@ -222,6 +222,7 @@ fn display_name(author: &Author) -> String {
 /// Creates the row with a comment's author, time and menu.
 fn byline(thread: &str, comment: &Comment, act: &IntentHandler) -> gtk::Box {
     let (head, author) = (row(), gtk::Box::new(gtk::Orientation::Vertical, 0));
+    head.add_css_class("comment-byline");
     author.set_hexpand(true);
     author.append(&wrapping_label(&display_name(&comment.author), &["heading"]));
     let time = (comment.time > 0).then(|| format_date_time(comment.time));

@@ -22,7 +22,8 @@ use rustidocs_editor::comments::{
 use rustidocs_runtime::rng;
 use shared::names::DocumentId;
 
-use super::accessible::{icon_button, named};
+use super::accessible::named;
+use super::icons::{flat_button, icon};
 use crate::i18n::{tr, trn};
 use crate::session::changes::ChangeTopic;
 use crate::session::comments::{CommentStore, new_thread};
@@ -49,7 +50,7 @@ const RETRY_EVERY_S: u32 = 3;
 /// Idle time before anchors are resolved, so typing never waits for that.
 const CALM: Duration = Duration::from_millis(400);
 
-const ICON: &str = "user-available-symbolic";
+const ICON: &str = "comment";
 
 /// Panel width in pixels.
 const WIDTH: i32 = 300;
@@ -175,9 +176,10 @@ impl Comments {
             let (button, count): (gtk::ToggleButton, _) = (named(tr("Comments")), gtk::Label::new(None));
             let face = gtk::Box::new(gtk::Orientation::Horizontal, 4);
             face.set_halign(gtk::Align::Center);
-            face.append(&gtk::Image::from_icon_name(ICON));
+            face.append(&icon(ICON));
             face.append(&count);
             button.set_child(Some(&face));
+            button.set_css_classes(&["flat", "image-button"]);
             button.set_focus_on_click(false);
             flap.bind_property("reveal-flap", &button, "active").bidirectional().sync_create().build();
             let (store, open, name, calm, syncing, requests) = Default::default();
@@ -224,9 +226,16 @@ impl Comments {
         &self.button
     }
 
-    /// Connects to a server under this user name.
+    /// Connects to a server under this user name. Discards the previous account's drafts.
     pub fn connect(&self, store: CommentStore, name: &str) {
         self.store.replace(Some(Rc::new(store)));
+        self.drafts.retain(|_| false);
+        self.drafts.names.borrow_mut().clear();
+        self.set_name(name);
+    }
+
+    /// Sets the author name for new comments.
+    pub fn set_name(&self, name: &str) {
         self.name.replace(name.to_owned());
     }
 
@@ -485,7 +494,7 @@ impl Comments {
 }
 
 fn offer_button(act: &IntentHandler) -> gtk::Button {
-    let button = icon_button(ICON, tr("Comment on selection"));
+    let button = flat_button(ICON, tr("Comment on selection"));
     button.set_css_classes(&["circular", "comment-offer"]);
     button.set_halign(gtk::Align::Start);
     button.set_valign(gtk::Align::Start);

@@ -33,6 +33,21 @@ fn offline_edits_merge_when_the_service_is_back() {
 }
 
 #[test]
+fn hidden_document_catches_up_when_shown() {
+    let backend = Backend::new();
+    let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| SessionClient::text(&backend, user, "notes"));
+    ana.wait_saved();
+    ben.wait_for("Ana to join", |client| !client.reported.peers.is_empty());
+    let session = ana.session.as_mut().expect("an open session");
+    session.open("other".parse().expect("an id"), DocumentKind::Text, true).expect("the session runs");
+    ben.wait_for("Ana to leave", |client| client.reported.peers.is_empty());
+    ben.insert(0, "missed");
+    ben.wait_saved();
+    session.show(&ana.handle).expect("the session runs");
+    ana.wait_text("missed");
+}
+
+#[test]
 fn frozen_service_counts_as_offline() {
     let backend = Backend::new();
     let mut ana = SessionClient::text(&backend, "Ana", "notes");

@@ -73,7 +73,7 @@ pub async fn changes(
         })
         .map_err(Problem::corrupt)??;
         changes.runs.retain(|run| before.is_some() || run.change != DiffKind::Removed);
-        if is_markdown {
+        if is_markdown && before.is_some() {
             changes.runs = markdown_changes::separate_lines(&changes.runs);
         }
         Ok(with_authors(changes, authors))

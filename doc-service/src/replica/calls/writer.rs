@@ -52,8 +52,8 @@ pub(super) struct ApiWriter {
     sent: u64,
     saved: u64,
     people: Collaborators,
-    /// Visible API clients by name, with the time of their last write.
-    shown: BTreeMap<String, (ClientId, Instant)>,
+    /// Visible API clients, with the time of their last write.
+    shown: BTreeMap<Collaborator, (ClientId, Instant)>,
 }
 
 impl ApiWriter {
@@ -132,7 +132,7 @@ impl ApiWriter {
     ) -> Result<Receipt, Problem> {
         let before = check_revision(self.with_scratch(Scratch::revision).await?, if_match.as_deref())?;
         let is_conditional = if_match.is_some();
-        let (service, id, name) = (self.registry.service.clone(), self.id.clone(), user.name.clone());
+        let (service, id) = (self.registry.service.clone(), self.id.clone());
         if let (WriteOp::Content(..), Some(text)) = (&write, self.scratch.as_mut().and_then(Scratch::text)) {
             text.seen = ReadMarks::read(&service.client, &id).await?;
         }
@@ -166,7 +166,7 @@ impl ApiWriter {
                 let message = "another request with this Idempotency-Key is in progress: try again";
                 return Err(Problem::new(StatusCode::CONFLICT, "in_progress", message));
             }
-            self.show_presence(name, cursor).await;
+            self.show_presence(&author, cursor).await;
             self.publish(&receipt, author, receipts).await?;
             let mark = self.scratch.as_mut().and_then(Scratch::text).and_then(|text| text.mark.take());
             ReadMarks::record(&service.client, &id, mark).await;
@@ -288,10 +288,10 @@ impl ApiWriter {
     }
 
     /// Shows collaborators that an API client is writing, and where.
-    async fn show_presence(&mut self, name: String, cursor: Option<SheetCursor>) {
-        let entry = self.shown.entry(name);
-        let (client, written_at) = entry
-            .or_insert_with_key(|name| (self.people.join(Collaborator::new(name, None)), Instant::now()));
+    async fn show_presence(&mut self, author: &Author, cursor: Option<SheetCursor>) {
+        let entry = self.shown.entry(collaborator(author));
+        let (client, written_at) =
+            entry.or_insert_with_key(|person| (self.people.join(person.clone()), Instant::now()));
         *written_at = Instant::now();
         self.people.update(*client, |present| present.cursor = cursor);
         self.announce().await;
@@ -303,5 +303,23 @@ impl ApiWriter {
         if let Some(update) = self.people.announcement(now_ms()) {
             self.connection.push(Outgoing::Request(RoomRequest::Presence(Bytes::from(update)))).await;
         }
+    }
+}
+
+/// Includes the account, so that a member who also has the document open appears once.
+fn collaborator(author: &Author) -> Collaborator {
+    Collaborator::new(author.name.as_deref().unwrap_or(NAMELESS), None)
+        .identified_by(author.id.as_deref(), None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_has_same_identity_in_api_and_browser() {
+        let author = Author { id: Some("ana".into()), link: None, name: Some("Ana".into()) };
+        let browser = Collaborator::new("Ana", None).identified_by(Some("ana"), Some("laptop"));
+        assert_eq!(collaborator(&author).key(), browser.key());
     }
 }

@@ -29,7 +29,11 @@ class History {
   private readonly view = h('div', { class: 'changes', tabindex: 0, role: 'region', 'aria-label': words.content })
   private readonly legend = h('div', { class: 'legend' })
   private readonly done = h('div', { class: 'banner', role: 'status', hidden: true })
-  private readonly restore = this.attempts.button(words.restore, () => this.revert(`versions/${this.chosen}/restore`))
+  private readonly restore = this.attempts.button(
+    words.restore,
+    () => this.revert(`versions/${this.chosen}/restore`),
+    words.restoreVersion,
+  )
   private versions: Version[] = []
   private hasOlder = false
   private chosen = CURRENT
@@ -55,7 +59,7 @@ class History {
       await this.request('POST', 'versions', { name })
       await this.attempts.run(() => this.read())
     }
-    const naming = this.attempts.button(words.nameCurrent, () => promptText(words.nameCurrent, words.name, '', words.save, name))
+    const naming = this.attempts.button(words.nameVersion, () => promptText(words.nameCurrent, words.name, '', words.save, name))
     this.restore.className = 'primary'
     this.restore.disabled = true
     const dialog = openDialog(words.titleOf(this.info.title), [

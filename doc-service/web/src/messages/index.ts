@@ -159,7 +159,6 @@ export const messages = {
   openToAll: tr('Anyone with access to this server can open this link and edit.'),
   onlyAdminsShare: tr('Only people with access can open this link. Ask the owner to share it with others.'),
   anybody: tr('Anyone'),
-  whoHasLink: tr('Anyone with the link'),
   roles: { read: tr('Viewer'), comment: tr('Commenter'), write: tr('Editor'), admin: tr('Manager (can share and delete)') },
   linkEnds: tr('Expires'),
   ends: { '1d': tr('In 1 day'), '7d': tr('In 7 days'), '30d': tr('In 30 days'), '': tr('Never') },
@@ -169,7 +168,7 @@ export const messages = {
   copyLink: tr('Copy link'),
   plainLinkHint: tr('Only people with access can open this link.'),
   newLink: tr('New link'),
-  guestAccess: tr('Guest access'),
+  newGuestLink: tr('New guest link'),
   makeLink: tr('Create link'),
   onlyOnce: tr('Copy this link now. You won’t be able to see it again.'),
   links: tr('Links'),
@@ -492,6 +491,7 @@ export const messages = {
   },
 
   // Common
+  back: tr('Back'),
   cancel: tr('Cancel'),
   close: tr('Close'),
   copy: tr('Copy'),

@@ -58,11 +58,11 @@ class Links {
     this.element = h(
       'div',
       { class: 'sharing' },
-      h('h3', {}, messages.guestAccess),
+      h('h3', {}, messages.newGuestLink),
       h(
         'div',
         { class: 'fields' },
-        h('label', { class: 'field' }, messages.whoHasLink, this.role),
+        h('label', { class: 'field' }, messages.team.role, this.role),
         h('label', { class: 'field' }, messages.linkEnds, this.expires),
         h('label', { class: 'field' }, messages.nameInLink, this.name),
       ),

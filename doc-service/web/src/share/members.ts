@@ -20,7 +20,7 @@ const RIGHTS: [Permission, string][] = [
 
 /** Returns the list. `self` becomes the owner of a document that has none. */
 export function userList(document: string, self: string | undefined, attempts: RequestRunner): HTMLElement {
-  const list = h('ul', { class: 'entries', 'aria-label': words.members })
+  const list = h('ul', { class: 'entries permissions', 'aria-label': words.members })
   // Another user may have changed it while the dialog was open.
   const current = async (): Promise<Required<Sharing> | undefined> => {
     const { sharing } = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })

@@ -1,5 +1,6 @@
 // Button menus and context menus.
 
+import { messages } from '../messages'
 import { type Child, h } from './dom'
 import { type IconName, icon } from './icons'
 
@@ -14,6 +15,8 @@ export interface MenuItem {
   startsGroup?: boolean
   /** Items that replace the menu when this one is chosen. */
   submenu?: MenuItem[]
+  /** True if it returns to the parent menu. */
+  isBack?: boolean
   run: () => void
 }
 
@@ -35,9 +38,16 @@ interface Handlers {
   owns?: (target: Node) => boolean
 }
 
-/** Opens a menu below or above an anchor. Returns a function that closes it. */
-export function openMenu(label: string, items: MenuItem[], place: MenuPosition, on: Handlers): () => void {
-  const entries = items.map(item =>
+/** Returns a menu's top edge. If there is no room below, a button's menu flips and a context menu shifts up. */
+export function menuTop(place: MenuPosition, height: number, viewportHeight: number): number {
+  const [below, above, lowest] = [place.bottom + 4, place.top - height - 4, viewportHeight - height - EDGE]
+  const flips = below > lowest && place.top !== place.bottom && above >= EDGE
+  return flips ? above : Math.max(EDGE, Math.min(below, lowest))
+}
+
+/** Opens a menu below or above an anchor, with one item focused. Returns a function that closes it. */
+export function openMenu(label: string, items: MenuItem[], place: MenuPosition, on: Handlers, focused = 0): () => void {
+  const entries = items.map((item, at) =>
     h(
       'button',
       {
@@ -48,9 +58,21 @@ export function openMenu(label: string, items: MenuItem[], place: MenuPosition, 
         'aria-haspopup': item.submenu !== undefined && 'menu',
         onclick: () => {
           close()
-          if (item.submenu !== undefined) return void openMenu(item.label, item.submenu, place, on)
-          on.focus()
+          if (item.submenu !== undefined) {
+            const run = (): void => void openMenu(label, items, place, on, at)
+            const back: MenuItem = { label: messages.back, icon: 'back', isBack: true, run }
+            return void openMenu(item.label, groupItems([back], item.submenu), place, on, 1)
+          }
+          if (item.isBack !== true) on.focus()
           item.run()
+        },
+        onkeydown: (event): void => {
+          const goesBack = event.key === 'ArrowLeft' && items[0]?.isBack === true
+          const opens = event.key === 'ArrowRight' && item.submenu !== undefined
+          if (!goesBack && !opens) return
+          event.preventDefault()
+          event.stopPropagation()
+          entries[goesBack ? 0 : at]?.click()
         },
       },
       item.icon !== undefined && icon(item.icon),
@@ -61,6 +83,7 @@ export function openMenu(label: string, items: MenuItem[], place: MenuPosition, 
   )
   const content = entries.flatMap((entry, at) => (at > 0 && items[at]?.startsGroup === true ? [h('hr'), entry] : [entry]))
   const close = openPanel(label, content, entries, place, on)
+  entries[focused]?.focus()
   return close
 }
 
@@ -108,9 +131,8 @@ export function openPanel(
   const size = menu.getBoundingClientRect()
   // A menu anchored at a point opens to its right.
   const left = place.left === place.right ? place.left : place.right - size.width
-  const top = place.bottom + size.height + EDGE <= innerHeight ? place.bottom + 4 : place.top - size.height - 4
   menu.style.left = `${Math.max(EDGE, Math.min(left, innerWidth - size.width - EDGE))}px`
-  menu.style.top = `${Math.max(EDGE, top)}px`
+  menu.style.top = `${menuTop(place, size.height, innerHeight)}px`
   entries[0]?.focus({ preventScroll: true })
   addEventListener('pointerdown', onOutsideClick, true)
   // A scroll from before the menu opened fires its event in the next frame, and must not close the menu.

@@ -39,6 +39,8 @@ impl Driver {
         self.disconnect().await;
         self.room.on_disconnect(self.now_ms());
         self.room.connection = ConnectionStatus::Connecting;
+        // Otherwise the returning page would treat the edits that it missed as live ones.
+        self.notify_ui();
         while self.has_page && !self.gone {
             let command = self.commands.recv().await.unwrap_or(RoomCommand::Stop);
             let resumes = matches!(command, RoomCommand::Show | RoomCommand::Edit(_));
