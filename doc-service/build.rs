@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::{env, fs, io};
 
-/// Extensions of the compressed copies next to each file.
+/// File extensions of the precompressed variants stored next to each file.
 const COPIES: [&str; 2] = [".gz", ".br"];
 
 fn main() -> io::Result<()> {

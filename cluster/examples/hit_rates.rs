@@ -12,7 +12,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{BlockingConnection, TestDir, TestNode};
 use shared::resp::write;
 
-/// Number of keys read, and how many fit in the cache.
+/// Number of distinct keys in the workload, and number of keys that fit in the cache.
 const KEYS: usize = 100_000;
 const CACHED: usize = 10_000;
 

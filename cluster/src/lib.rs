@@ -24,7 +24,7 @@
 //!   [`slot_migration`]: moves slots to another node. [`proxy`]: forwards commands to the owner of their
 //!   slot.
 //! - [`node`]: node state: role, replicas, clients, migrations and counters.
-//! - [`log`]: the effect log. [`bus`]: node-to-node connections.
+//! - [`log`]: the append-only log. [`bus`]: node-to-node connections.
 //! - [`command`]: commands on keys. [`pubsub`]: channels and their subscribers. [`acl`]: users.
 //! - [`engine`]: gossip, failover and slot transfers. No I/O.
 //! - [`config`]: raw and validated settings. [`keyspace`]: partitions, slot tables, entries, values, expiry.

@@ -85,7 +85,8 @@ fn help_or_version(args: &[String]) -> Option<String> {
     } else {
         args
     };
-    // No setting has this name, so it is recognized anywhere. The short forms could also be setting values.
+    // The long flag cannot clash with a setting name, so it is recognized in any position. The short flags
+    // could also be the values of settings.
     let has = |long: &str, short: &str| {
         rest.iter().any(|arg| arg == long) || rest.first().is_some_and(|arg| arg == short)
     };
@@ -238,9 +239,9 @@ mod tests {
         let asked =
             |line: &str| help_or_version(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
         for (line, begin) in [
-            ("--help", "rustidocs-node: a node"),
-            ("-h", "rustidocs-node: a node"),
-            ("--port 7000 --help", "rustidocs-node: a node"),
+            ("--help", "rustidocs-node: a Redis-compatible"),
+            ("-h", "rustidocs-node: a Redis-compatible"),
+            ("--port 7000 --help", "rustidocs-node: a Redis-compatible"),
             ("local --help", "usage: rustidocs-node local"),
             ("local --nodes 3 --help", "usage: rustidocs-node local"),
             ("rebalance -h", "usage: rustidocs-node rebalance"),

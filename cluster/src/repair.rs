@@ -23,7 +23,8 @@ const DEPTH_MAX: usize = 3;
 ///
 /// # Errors
 ///
-/// The arguments are not a single directory, it contains no store, a store is in use, or file I/O fails.
+/// Fails if the arguments do not specify exactly one directory, the directory contains no store, a store is
+/// in use, or an I/O error occurs.
 pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
     let [dir] = args else { return Err("specify exactly one directory".to_owned()) };
     let (stores, mut is_sound) = (find_stores(Path::new(dir), DEPTH_MAX), true);

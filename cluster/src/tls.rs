@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 use rustidocs_runtime::net::TcpStream;
-use rustidocs_runtime::tls::pem::{Authorities, BadPem, Identity};
+use rustidocs_runtime::tls::pem::{Identity, PemError, RootCertificates};
 use rustidocs_runtime::tls::{ClientCertificates, ClientTls, HostnameVerification, ServerTls};
 
 use crate::config::Config;
@@ -17,16 +17,16 @@ use crate::config::tls::{AuthClients, IdentityFiles, TlsConfig};
 struct PemFiles {
     identity: Option<Identity>,
     client_identity: Option<Identity>,
-    authorities: Option<Authorities>,
+    authorities: Option<RootCertificates>,
 }
 
 impl PemFiles {
-    fn read(config: &TlsConfig) -> Result<PemFiles, BadPem> {
+    fn read(config: &TlsConfig) -> Result<PemFiles, PemError> {
         let read = |files: &IdentityFiles| Identity::read(&files.certificate, &files.key);
         Ok(PemFiles {
             identity: config.identity.as_ref().map(read).transpose()?,
             client_identity: config.client_identity.as_ref().map(read).transpose()?,
-            authorities: config.authorities.as_deref().map(Authorities::read).transpose()?,
+            authorities: config.authorities.as_deref().map(RootCertificates::read).transpose()?,
         })
     }
 }
@@ -46,7 +46,7 @@ struct TlsContexts {
 }
 
 impl TlsContexts {
-    fn build(config: TlsConfig, files: PemFiles) -> Result<TlsContexts, BadPem> {
+    fn build(config: TlsConfig, files: PemFiles) -> Result<TlsContexts, PemError> {
         let clients = match (&files.authorities, config.auth_clients) {
             (Some(authorities), AuthClients::Yes) => ClientCertificates::Required(authorities.clone()),
             (Some(authorities), AuthClients::Optional) => ClientCertificates::Optional(authorities.clone()),
@@ -78,7 +78,7 @@ impl Tls {
     ///
     /// # Errors
     /// A file is unusable. The old certificates remain in effect.
-    pub fn read(&self, config: &Config) -> Result<(), BadPem> {
+    pub fn read(&self, config: &Config) -> Result<(), PemError> {
         let ends = match &config.tls {
             tls if tls.is_enabled() => TlsContexts::build(tls.clone(), PemFiles::read(tls)?)?,
             _ => TlsContexts::default(),
@@ -91,7 +91,7 @@ impl Tls {
     ///
     /// # Errors
     /// A file is unusable. The old certificates remain in effect.
-    pub fn reload(&self) -> Result<bool, BadPem> {
+    pub fn reload(&self) -> Result<bool, PemError> {
         let old = Arc::clone(&self.0.read());
         let Some(config) = &old.config else { return Ok(false) };
         let files = PemFiles::read(config)?;
@@ -135,7 +135,7 @@ impl Tls {
     /// Encrypts a link to the cluster bus of the node at `host`.
     ///
     /// # Errors
-    /// Either node does not trust the other, or the connection failed.
+    /// Fails if either node rejects the other's certificate, or if the connection fails.
     pub async fn connect_to_node(&self, link: TcpStream, host: &str) -> io::Result<TcpStream> {
         link.set_nodelay(true)?;
         let tls = self.0.read().node_client.clone().ok_or_else(no_certificate_error)?;
@@ -147,7 +147,7 @@ impl Tls {
     /// Encrypts a link to this node's cluster bus.
     ///
     /// # Errors
-    /// Either node does not trust the other, or the connection failed.
+    /// Fails if either node rejects the other's certificate, or if the connection fails.
     pub async fn accept_node(&self, link: TcpStream) -> io::Result<TcpStream> {
         link.set_nodelay(true)?;
         let tls = self.0.read().node_server.clone().ok_or_else(no_certificate_error)?;

@@ -6,7 +6,7 @@
 //! GSK_RENDERER=cairo cargo run --release -p desktop-client --example frames -- open
 //! ```
 
-// A benchmark that cannot continue aborts with a message.
+// The benchmark aborts with an error message if it cannot continue.
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::panic)]
 
 use std::cell::{Cell, RefCell};
@@ -65,7 +65,7 @@ fn window(app: &adw::Application, page: &impl IsA<gtk::Widget>) -> adw::Applicat
     window
 }
 
-/// A document in a session without a server.
+/// Opens a document in a session that has no server.
 fn document(kind: DocumentKind) -> (SessionHandle, DocumentHandle) {
     let settings = SessionSettings {
         server: "ws://127.0.0.1:9".parse().expect("an address"),
@@ -101,7 +101,7 @@ fn scroll(app: &adw::Application) {
         let mut times = times.borrow_mut();
         times.push(began.get().elapsed().as_secs_f64() * 1e3);
         if times.len() == FRAMES {
-            // The first frames draw the window, not the scrolled sheet.
+            // Skip the first frames, which measure the initial window rendering rather than scrolling.
             let mut measured = times.split_off(30);
             measured.sort_by(f64::total_cmp);
             let at = |share: f64| measured[(measured.len() as f64 * share) as usize];

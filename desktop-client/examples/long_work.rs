@@ -6,7 +6,7 @@
 //! GSK_RENDERER=cairo cargo run --release -p desktop-client --example long_work
 //! ```
 
-// A benchmark that cannot continue aborts with a message.
+// The benchmark aborts with an error message if it cannot continue.
 #![allow(clippy::expect_used)]
 
 use std::cell::{Cell, RefCell};
@@ -26,7 +26,7 @@ use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
-/// Settling time after each step, while the app may still be busy with it.
+/// How long to wait after each step for the app to finish any remaining work.
 const AFTERWARDS: Duration = Duration::from_millis(1500);
 
 /// The same allocator as the desktop app.
@@ -154,7 +154,7 @@ async fn scroll(grid: &gtk::Widget) -> f64 {
     times.get(times.len() * 95 / 100).copied().expect("frames")
 }
 
-/// Numbers and words. The first cell contains "first".
+/// Generates a table of numbers and words. The first cell contains "first".
 fn table(rows: usize) -> String {
     let mut text = String::from("first\tItem\t0.5\t0\n");
     for row in 1..rows {
@@ -164,7 +164,7 @@ fn table(rows: usize) -> String {
     text
 }
 
-/// Presses Ctrl and a key in a widget.
+/// Simulates pressing Ctrl plus the given key in a widget.
 fn press(widget: &gtk::Widget, key: gdk::Key) {
     press_with(widget, key, gdk::ModifierType::CONTROL_MASK);
 }

@@ -30,7 +30,8 @@ pub struct DesktopArgs {
     #[arg(long, env = "RUSTIDOCS_SERVER", value_name = "URL", hide_env_values = true)]
     server: Option<String>,
     /// Your access token for that service: the part of a link after #
-    // There is no environment variable for it, since it would be sent to any link's server.
+    // The token cannot be set through an environment variable, because it would then be sent to the server of
+    // any link you open.
     #[arg(long, allow_hyphen_values = true)]
     token: Option<String>,
     /// CA certificates for verifying the server. Default: SSL_CERT_FILE, or the system's trusted CAs
@@ -97,7 +98,7 @@ impl DesktopArgs {
         self.server.is_some() || self.document.is_some()
     }
 
-    /// Returns these flags with a link in place of server, token and document.
+    /// Returns a copy of these arguments with the server, token and document replaced by a link.
     pub fn with_link(&self, link: &PageAddress) -> DesktopArgs {
         let tls_ca_cert = self
             .tls_ca_cert
@@ -118,7 +119,8 @@ impl DesktopArgs {
 ///
 /// # Errors
 ///
-/// A value is invalid. The message is one sentence for the terminal and never includes a token.
+/// Fails if an argument is invalid. The error is a one-sentence message suitable for the terminal and never
+/// includes a token.
 pub fn options(flags: DesktopArgs, defaults: Defaults) -> Result<AppOptions, String> {
     let DesktopArgs {
         mut document,
@@ -175,7 +177,8 @@ pub fn options(flags: DesktopArgs, defaults: Defaults) -> Result<AppOptions, Str
     if let Some(file) = authorities {
         server = server.with_ca_file(&file).map_err(|error| format!("--tls-ca-cert: {error}"))?;
     } else if let Some(file) = defaults.authorities {
-        // The variable is shared by all applications, so ignore it for an unencrypted server.
+        // Other applications use this environment variable too, so ignore it if the connection is not
+        // encrypted.
         server = server.clone().with_ca_file(&file).unwrap_or(server);
     }
     let document = match document {
@@ -288,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_are_reported_in_one_sentence() {
+    fn error_messages_are_single_sentences() {
         for (line, part) in [
             ("--server", "value is required"),
             ("--server tcp://x", "ws:// or redis://"),

@@ -3,11 +3,12 @@
 use rustidocs_files::{self as file, Format, ImportOptions};
 use rustidocs_runtime::fs;
 
-/// Converts a file and prints what was lost.
+/// Converts a file and lists any content that could not be preserved.
 ///
 /// # Errors
 ///
-/// A file cannot be read, converted or written. The message is one sentence for the terminal.
+/// Fails if a file cannot be read, converted or written. The error is a one-sentence message suitable for the
+/// terminal.
 pub fn run(from: &str, to: &str, sheet: Option<&str>) -> Result<(), String> {
     let format = Format::from_file_name(to)
         .ok_or_else(|| format!("{to}: the output file must end in .xlsx, .csv or .tsv"))?;
@@ -24,7 +25,7 @@ pub fn run(from: &str, to: &str, sheet: Option<&str>) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns the name of the environment's date locale.
+/// Returns the name of the locale used for dates, as set in the environment.
 pub fn locale_name(variable: impl Fn(&str) -> Option<String>) -> String {
     let mut named = ["LC_ALL", "LC_TIME", "LANG"].into_iter().filter_map(variable);
     named.find(|name| !name.is_empty()).unwrap_or_default()

@@ -2,7 +2,7 @@
 //!
 //! # Examples
 //!
-//! The app connects to a service and knows the web address of each of its documents.
+//! Connect to a document service and get the web URL of a document:
 //!
 //! ```
 //! let server: desktop_client::session::Server = "ws://docs.example:8080".parse()?;
@@ -13,7 +13,7 @@
 //! # Layout
 //!
 //! - [`command_line`]: command-line arguments. [`convert`]: the file conversion subcommand.
-//! - [`session`]: everything between a page and the servers. It does not use GTK.
+//! - [`session`]: the layer between pages and servers. It does not depend on GTK.
 //! - `i18n`: message localization.
 //!
 //! The `window` feature, on by default, adds the rest; without it only the session is built:

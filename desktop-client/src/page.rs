@@ -1,9 +1,9 @@
 //! Messages between the window and a page. They are the same for every kind of document.
 //!
 //! A page owns its document's replica, edits it on the UI thread, and submits the edits to its
-//! [`DocumentHandle`](crate::session::DocumentHandle). The window knows only these messages, so a new kind of
-//! document needs just a component with `Input = PageInput` and `Output = PageOutput`, and an arm in
-//! `app::Page`.
+//! [`DocumentHandle`](crate::session::DocumentHandle). The window talks to pages only through these messages,
+//! so adding a document kind only requires a component with `Input = PageInput` and `Output = PageOutput`,
+//! and a variant in `app::Page`.
 
 use bytes::Bytes;
 
@@ -14,7 +14,7 @@ use crate::session::collaborator::Peer;
 pub enum PageInput {
     /// Remote updates to apply in one transaction. Sent at most once per frame.
     Updates(Vec<Bytes>),
-    /// The other users in the document, with their carets or cells.
+    /// The other users in the document, with their caret positions or selected cells.
     Peers(Vec<Peer>),
     /// The local user's display name.
     Person(String),
@@ -34,7 +34,8 @@ pub enum PageInput {
     Place(serde_json::Value),
     /// The document's initial content has loaded.
     Arrived,
-    /// The user is back from another document. The page reports its summary and undo state again.
+    /// The user switched back from another document. The page responds by resending its summary and undo
+    /// state.
     Returned,
     /// Whether subsequent updates are live or were missed while offline.
     Online(bool),

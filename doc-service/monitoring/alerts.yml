@@ -46,7 +46,7 @@ groups:
           summary: "{{ $labels.instance }} cannot write snapshots."
           action: Check its log, then the nodes' memory and disk usage.
 
-      # Each service reports all machines. One alert per machine is enough.
+      # Every service instance reports on all machines, so deduplicate to one alert per machine.
       - alert: RustidocsMachineDown
         expr: min by (machine) (rustidocs_machine_up) == 0
         for: 2m
@@ -55,7 +55,7 @@ groups:
           summary: "A node on {{ $labels.machine }} is not responding."
           action: Start it, or replace it (see docs/hosting/cluster.md). Keep all other machines running.
 
-      # A cluster of fewer than three machines is always at risk, so its operator needs no alert.
+      # A cluster with fewer than three machines is always at risk, so an alert would not be useful.
       - alert: RustidocsClusterAtRisk
         expr: max(rustidocs_cluster_at_risk) == 1 and count(count by (machine) (rustidocs_machine_up)) >= 3
         for: 15m

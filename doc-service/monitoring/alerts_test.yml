@@ -1,5 +1,5 @@
-# Alert tests: `promtool test rules alerts_test.yml`. One sample per minute. They query which alerts fire, so
-# they also catch false alarms, and do not duplicate the alert text.
+# Alert tests: `promtool test rules alerts_test.yml`. Input series have one sample per minute. The tests query
+# which alerts are firing, so they also catch false alarms and do not duplicate the alert text.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 

@@ -12,7 +12,7 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:8080"]
 
-  # Remove this job if your services run their own nodes: those have no HTTP port.
+  # Remove this job if your document services run their own nodes, since those nodes have no HTTP port.
   - job_name: rustidocs-node
     authorization: { credentials_file: node.token }
     static_configs:

@@ -18,7 +18,7 @@ metadata:
   name: rustidocs-machines
 spec:
   clusterIP: None
-  # A machine is ready only after it has found the others.
+  # A pod only becomes ready after discovering its peers, so its address must be published earlier.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: rustidocs
@@ -33,7 +33,7 @@ kind: PodDisruptionBudget
 metadata:
   name: rustidocs
 spec:
-  # Each document is on two machines.
+  # Each document is stored on two machines.
   maxUnavailable: 1
   selector:
     matchLabels:
@@ -47,12 +47,13 @@ spec:
   # Before you lower this, run `rustidocs-server leave` in the last pod. Afterwards, delete its volume.
   replicas: 3
   serviceName: rustidocs-machines
-  # On first start, and after a full shutdown, no machine becomes ready without the others.
+  # On the first start and after a full shutdown, no pod can become ready until its peers are running.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  # A machine reports ready before its replicas catch up, and the next must not stop until they do. That took
-  # 10 s with a few documents, and 76 s on an overloaded host. Raise this if you have many documents.
+  # A pod reports ready before its replicas have caught up, and the next pod must not be stopped until they
+  # have. Catching up took 10 s with a few documents and 76 s on an overloaded host. Increase this value if
+  # you have many documents.
   minReadySeconds: 120
   selector:
     matchLabels:
@@ -65,7 +66,8 @@ spec:
       # The pre-stop delay, plus 30 s for the handoff.
       terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
-      # Their variables would share the RUSTIDOCS_ prefix with our settings.
+      # The environment variables that Kubernetes injects for service links would clash with the RUSTIDOCS_
+      # prefix of our settings.
       enableServiceLinks: false
       affinity:
         podAntiAffinity:
@@ -92,7 +94,8 @@ spec:
                   fieldPath: metadata.name
             - name: RUSTIDOCS_MACHINE
               value: $(POD).rustidocs-machines
-            # The first host creates the cluster. A fourth pod needs no change here.
+            # The first host creates the cluster. This value does not need to change when you add a fourth
+            # pod.
             - name: RUSTIDOCS_JOIN
               value: $(RUSTIDOCS_KEY)@rustidocs-0.rustidocs-machines,rustidocs-1.rustidocs-machines,rustidocs-2.rustidocs-machines
             # The volume's top directory is owned by root, so only a subdirectory can be private.
@@ -102,8 +105,8 @@ spec:
               value: 1G
           ports:
             - { name: http, containerPort: 8080 }
-          # /healthz reports whether the whole cluster can save. A restart would not fix that, so only
-          # readiness depends on it.
+          # /healthz reports whether the whole cluster can save edits. Restarting a pod would not fix a
+          # failure, so it is only used for the readiness probe.
           readinessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10

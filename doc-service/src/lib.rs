@@ -30,9 +30,9 @@
 //!
 //! # State
 //!
-//! The cluster stores each document as a channel, a log and a last snapshot. The service holds only data that
-//! the cluster has or is about to get. It may therefore be killed at any time, and two services may have the
-//! same document open.
+//! The cluster stores each document as a channel, a log and the latest snapshot. The service only holds data
+//! that is already in the cluster or is about to be written there. It can therefore be killed at any time,
+//! and two services can have the same document open.
 
 pub mod api;
 pub mod auth;

@@ -53,12 +53,13 @@ fn main() -> ExitCode {
     if let Err(bad) = log::start(&settings.log) {
         return usage_error(&bad);
     }
-    // The allocator is built to request huge pages, which suit a node's keys. The service allocates small,
-    // short-lived objects, and would lose a third of its memory to fragmentation.
+    // The allocator is built to request huge pages, which work well for a node's keyspace. The service
+    // allocates small, short-lived objects, so huge pages would waste a third of its memory through
+    // fragmentation.
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
         tracing::debug!(%error, "failed to disable transparent huge pages");
     }
-    // The local node inherits this, so its files are owner-only too.
+    // The local node inherits the umask, so its files are also accessible only to the owner.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
     let ran = match task {
         Some((task, _)) => start::run_task(settings, task),

@@ -50,13 +50,13 @@ pub struct Service {
     pub auth: Arc<Auth>,
     /// The identity provider, and permits for pending requests to it.
     pub oidc: Option<(OidcSettings, Semaphore)>,
-    /// Changes that apps watch.
+    /// Change notifications that the apps subscribe to.
     pub notifications: Notifications,
-    /// Per-user limits on the sockets that watch them. These do not count as connections to documents.
+    /// Per-user limits on notification sockets. These sockets do not count as document connections.
     pub watcher_quotas: Arc<Quotas>,
     /// Listing and search.
     pub finder: DocumentFinder,
-    /// The documents that are open here.
+    /// The documents that are open in this service.
     pub directory: Arc<RoomRegistry>,
     /// The memory budget for all documents.
     pub memory: Arc<MemoryBudget>,
@@ -150,8 +150,9 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// [`CatalogError`] if the document does not exist, is corrupt or too big, or the cluster fails.
-    /// [`CatalogError::Busy`] if waiting for memory for a copy times out. Also any error from `make`.
+    /// [`CatalogError`] if the document does not exist, is corrupt or too big, or the cluster request fails.
+    /// [`CatalogError::Busy`] if the memory for a copy of the document is not available in time. Errors from
+    /// `make` are passed through.
     pub async fn export<T: Send + 'static>(
         &self,
         id: &DocumentId,
@@ -179,7 +180,7 @@ impl Service {
     pub async fn options(&self, id: &DocumentId) -> Result<DocumentOptions, CatalogError> {
         match self.catalog.find(id).await? {
             MetaLookup::Document(meta) => Ok(meta.options()),
-            // It has been edited, but not saved yet.
+            // The document has been edited, but not saved yet.
             MetaLookup::Nothing if self.directory.is_open(id) || self.has_content(id).await? => {
                 Ok(DocumentKind::Text.into())
             }
@@ -187,7 +188,8 @@ impl Service {
         }
     }
 
-    /// Returns a document's metadata. An implicitly created document gets it now rather than on first save.
+    /// Returns a document's metadata. For an implicitly created document, this creates the metadata
+    /// immediately instead of waiting for the first save.
     ///
     /// # Errors
     ///
@@ -199,7 +201,8 @@ impl Service {
         self.catalog.info(id).await
     }
 
-    /// Deletes a document and closes it in all services. With an object store, it moves to the trash.
+    /// Deletes a document and closes it in all services. If there is an object store, the document is moved
+    /// to the trash.
     ///
     /// # Errors
     ///
@@ -208,8 +211,8 @@ impl Service {
     pub async fn delete(&self, id: &DocumentId, by: &Claims) -> Result<(), CatalogError> {
         let meta = self.info(id).await?;
         if let Some(history) = &self.history {
-            // Text just written with `SET` is not logged yet. A full cluster rejects it, but the deletion
-            // must still work.
+            // Text that was just written with `SET` is not in the log yet. Logging it fails if the cluster is
+            // full, but the deletion must still succeed.
             let _ = external_write::ingest(&self.catalog, &self.memory, id).await;
             Comments::for_document(&self.client, id).put_in_trash(history, &meta).await?;
             history.put_in_trash(&meta, by.author(), now_ms()).await?;
@@ -232,7 +235,7 @@ impl Service {
     /// The id is in use, or the cluster fails.
     pub async fn create(&self, meta: Meta) -> Result<Meta, CatalogError> {
         self.catalog.insert(&meta, Vec::new()).await?;
-        // A client that connected too early opened it as plain text.
+        // A client that connected before the document was created will have opened it as plain text.
         if meta.options() != DocumentKind::Text.into() {
             self.directory.reload(&meta.id).await;
         }
@@ -246,7 +249,7 @@ impl Service {
         }
     }
 
-    /// Revokes members and sessions again if a cluster repair resurrected them.
+    /// Reapplies any member and session revocations that a cluster repair has undone.
     ///
     /// # Errors
     ///
@@ -261,7 +264,7 @@ impl Service {
         Ok(self.auth.members.update(end).await?)
     }
 
-    /// Describes the unreadable slots, and the default workspace's documents in them.
+    /// Describes the unreadable slots, and lists the affected documents in the default workspace.
     ///
     /// # Errors
     ///

@@ -9,14 +9,14 @@ use rustidocs_runtime::SIMULATED;
 use rustidocs_runtime::client::{Client, ClientError};
 use rustidocs_runtime::net::TcpListener;
 use rustidocs_runtime::time::{Duration, timeout};
-use rustidocs_runtime::tls::pem::BadPem;
+use rustidocs_runtime::tls::pem::PemError;
 use rustix::process::{Resource, getrlimit, setrlimit};
 
 use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
 use crate::api::sockets::certificate::Certificate;
 use crate::api::sockets::listener;
 use crate::api::{control, http};
-use crate::auth::{BadKey, Keys, first_link};
+use crate::auth::{KeyLoadError, Keys, first_link};
 use crate::cli::{admin, backup};
 use crate::config::ServerSettings;
 use crate::local_node::machine::LocalMachine;
@@ -47,10 +47,10 @@ pub enum StartError {
     Store(Failure),
     /// A token key is unusable.
     #[error("{0}")]
-    Key(#[from] BadKey),
+    Key(#[from] KeyLoadError),
     /// The certificate cannot be used.
     #[error("--tls-cert and --tls-key: {0}")]
-    Certificate(#[from] BadPem),
+    Certificate(#[from] PemError),
     /// Binding the address or creating the runtime failed.
     #[error("{what}: {error}")]
     System {
@@ -98,7 +98,7 @@ pub async fn run_until(
     let address = listener.local_addr().unwrap_or(listen);
     let store = settings.objects.as_ref().map(Store::open).transpose().map_err(StartError::Store)?;
     let mut stop = pin!(stop);
-    // Dropped last, so open documents can be saved before it stops.
+    // The node is dropped last, so that open documents can be saved before it stops.
     let node = match &settings.data {
         Some(folder) => tokio::select! {
             biased;
@@ -165,7 +165,7 @@ fn stopped_early(signal: &str) -> Result<(), StartError> {
     Ok(())
 }
 
-/// Runs a backup or restore, as a temporary extra service without clients.
+/// Runs a backup or restore in a temporary service instance that accepts no clients.
 ///
 /// # Errors
 ///
@@ -198,8 +198,8 @@ pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Resul
     })
 }
 
-/// Waits until the last edits are saved. Edits abandoned earlier count too while the cluster cannot save,
-/// because their authors could not resend them.
+/// Waits until the remaining edits are saved. While the cluster is unable to save, previously abandoned edits
+/// also count as unsaved, because their authors could not have resent them.
 async fn check_all_saved(service: &Service) -> Result<(), StartError> {
     let settled = timeout(SETTLE_DEADLINE, service.client.wait_until_settled()).await;
     if settled == Ok(0) {
@@ -246,7 +246,7 @@ async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> Infal
     std::future::pending().await
 }
 
-/// Raises the open file limit (typically 1,024) as far as needed and allowed.
+/// Raises the open file limit (typically 1,024) to the required value, or as high as the OS allows.
 fn raise_open_file_limit() {
     let (mut limit, needed) = (getrlimit(Resource::Nofile), OPEN_FILES_NEEDED as u64);
     limit.current = limit.current.map(|current| current.max(needed).min(limit.maximum.unwrap_or(u64::MAX)));
@@ -265,7 +265,8 @@ fn open_file_limit() -> usize {
     limit.and_then(|files| usize::try_from(files).ok()).unwrap_or(OPEN_FILES_NEEDED)
 }
 
-/// Connects to the cluster. A local node may be slow to load its files, so this retries until the node exits.
+/// Connects to the cluster. A local node may be slow to load its files, so this keeps retrying as long as the
+/// node is running.
 async fn connect(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
     let Some(node) = node else { return Ok(Client::connect(settings.cluster.clone()).await?) };
     loop {

@@ -16,8 +16,8 @@ process.chdir(dirname(fileURLToPath(import.meta.url)))
 const ASSETS = '{ROOT}assets/'
 
 /**
- * Drops the HTML, CSS and JavaScript parsers that CodeMirror's Markdown imports. Only its `markdown()` needs
- * them, and `text/markdown.ts` replaces that. They would be a fifth of the initial download.
+ * Drops the HTML, CSS and JavaScript parsers that CodeMirror's Markdown package imports. They are only needed
+ * by `markdown()`, which `text/markdown.ts` replaces, and they would make up a fifth of the initial download.
  */
 const markdownAlone = {
   name: 'markdown-alone',
@@ -63,8 +63,8 @@ const catalogs = {
 }
 
 /**
- * Keeps the startup code in one chunk, by making every lazily loaded module depend on all of it. Otherwise esbuild
- * splits it into twenty, many of them smaller than their HTTP headers.
+ * Keeps the startup code in one chunk by making every lazily loaded module depend on all of it. Otherwise,
+ * esbuild splits the code into twenty chunks, many of which are smaller than their HTTP headers.
  */
 const oneStartupChunk = {
   name: 'one-startup-chunk',
@@ -115,8 +115,8 @@ const page = readFileSync('src/index.html', 'utf8')
   )
 files.set('index.html', Buffer.from(page))
 
-// The service worker caches this version of the app. Its script changes when any file does, so browsers
-// update.
+// The service worker caches this version of the app. Its script changes whenever any file changes, which
+// triggers an update in browsers.
 const kept = [...files.keys()].filter(name => name !== 'index.html' && !name.startsWith('licences-')).sort()
 const version = createHash('sha256').update(page).update(kept.join()).digest('hex').slice(0, 8)
 const worker = await build({

@@ -17,7 +17,7 @@ class Cluster:
         self.client = None
 
     def choose_level(self, connection):
-        # The level is per connection, so set it on each new one.
+        # The consistency level is a per-connection setting, so set it on each new connection.
         connection.send_command("CLIENT", "CONSISTENCY", self.level)
         connection.read_response()
 

@@ -45,10 +45,11 @@ def advance(flight, now):
         # The next tick overwrites the position, so losing it in a failover is fine.
         one.call("SET", f"position:{flight['id']}", json.dumps(position_at(flight, now)), "EX", 60)
     if status != stored.get("status"):
-        # Users act on a status, so a failover must not roll it back.
+        # Users rely on the flight status, so a failover must not roll it back.
         quorum.call("HSET", key, "status", status)
         print(flight["id"], status, flush=True)
-    # Users own the gate. The simulator responds in a separate field so that it never overwrites one.
+    # The gate field is edited by users. The simulator responds in a separate field so that it never
+    # overwrites their input.
     if stored["gate"] != stored.get("announced", flight["gate"]):
         quorum.call("HSET", key, "announced", stored["gate"])
         print(flight["id"], "moves to gate", stored["gate"], flush=True)
@@ -71,7 +72,7 @@ while now < evening:
     next_tick = time.monotonic() + TICK_SECONDS
     # The clock pauses during a cluster outage, so flights do not jump.
     now += options.speed * TICK_SECONDS
-    # Save the clock first, so that a restarted simulator never lags a status.
+    # Save the clock first, so that after a restart the simulated time is never behind a saved flight status.
     quorum.call("SET", "flights:clock", now)
     for flight in flights:
         advance(flight, now)

@@ -1,9 +1,9 @@
 //! Measures the caller-side cost of an append: `cargo run --release -p persistence --example append_cost
 //! [SECONDS]`.
 //!
-//! Threads append effects the size of `SET key:000000012345 <100 bytes>` (157 bytes) to random slots, with
-//! `appendfsync everysec`. Each appends 500,000 per second in batches of 64 while the writer and syncer run.
-//! The lock that a real caller holds is not measured.
+//! Threads append mutations the size of `SET key:000000012345 <100 bytes>` (157 bytes) to random slots, with
+//! `appendfsync everysec`. Each thread appends 500,000 per second in batches of 64 while the writer and
+//! syncer are running. The measurement excludes the lock that a real caller would hold.
 //!
 //! Times are wall-clock nanoseconds on the appending thread. With fewer CPUs than threads, the mean includes
 //! the writer's share. The "encode alone" line is the same loop without a store.

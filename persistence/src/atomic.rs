@@ -12,8 +12,8 @@ use crate::manifest::write_durably;
 use crate::store::Store;
 
 impl Store {
-    /// Appends the effects of one multi-slot write. Recovery restores all or none. The caller must hold the
-    /// locks that order writes to all these slots.
+    /// Appends the mutations of one multi-slot write. Recovery restores either all of them or none. The
+    /// caller must hold the write locks for all of these slots.
     ///
     /// # Errors
     ///

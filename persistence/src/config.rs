@@ -8,7 +8,7 @@ use std::path::PathBuf;
 /// [`Store::wait_durable`](crate::Store::wait_durable) triggers an immediate fsync under every policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fsync {
-    /// Fsync after every group of effects. The caller waits for it before replying.
+    /// Fsync after every batch of writes. The caller waits for the fsync before replying.
     Always,
     /// Fsync once per second if there is new data.
     EverySecond,
@@ -37,10 +37,11 @@ impl Fsync {
 /// Thresholds for rewriting a range's log. Same as Redis's, but applied per range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RewritePolicy {
-    /// `auto-aof-rewrite-percentage`: minimum log size as a percentage of the base size. 0 means never.
+    /// `auto-aof-rewrite-percentage`: minimum log size as a percentage of the base file size. 0 disables
+    /// automatic rewrites.
     pub percentage: u32,
-    /// `auto-aof-rewrite-min-size`: minimum size of the whole store in bytes. A range needs a sixteenth of
-    /// it.
+    /// `auto-aof-rewrite-min-size`: minimum size of the whole store in bytes. The minimum for a single range
+    /// is 1/16 of this value.
     pub min_bytes: u64,
 }
 
@@ -68,7 +69,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// Redis's defaults, in this directory.
+    /// Creates a configuration for the given directory, using Redis's defaults.
     pub fn new(dir: impl Into<PathBuf>) -> Config {
         let (fsync, rewriting) = (Fsync::EverySecond, RewritePolicy::default());
         Config { dir: dir.into(), fsync, rewriting, cut_torn: true, skipped: Vec::new() }

@@ -47,8 +47,9 @@ impl Dependency {
     }
 }
 
-/// Fills in one generation's dependencies. `places` holds their positions in `records`, and `ends` each log's
-/// end after the generation. They form a ring, so each depends on all the others.
+/// Fills in the dependencies of one generation. `places` holds their positions in `records`, and `ends` holds
+/// each log's end offset after the generation. The dependencies form a ring, so each log transitively depends
+/// on all the others.
 pub(crate) fn fill_in(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES], ends: &Offsets) {
     let order = ends.iter().sum();
     let ring = places.iter().enumerate().filter_map(|(range, place)| Some((range, (*place)?)));
@@ -60,9 +61,9 @@ pub(crate) fn fill_in(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES],
 
 /// Offsets that the logs must reach for a set of records to be valid.
 #[derive(Debug, Default)]
-pub struct RequiredEnds(Offsets);
+pub struct RequiredOffsets(Offsets);
 
-impl RequiredEnds {
+impl RequiredOffsets {
     /// Adds the dependencies of these records. Returns true if they have any.
     pub fn add(&mut self, records: &[u8]) -> bool {
         let mut any = false;
@@ -73,7 +74,7 @@ impl RequiredEnds {
         any
     }
 
-    /// Returns true if a log that ends here is long enough.
+    /// Returns true if a log with this end offset satisfies the requirement.
     pub fn is_met(&self, range: usize, end: u64) -> bool {
         end >= self.0[range]
     }

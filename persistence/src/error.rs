@@ -46,7 +46,7 @@ pub enum Error {
         /// The supported version.
         known: u16,
     },
-    /// The caller rejected an entry or effect during recovery.
+    /// The caller rejected a base file entry or a logged mutation during recovery.
     #[error("{}: cannot replay the record at byte {offset}: {reason}", file.display())]
     Replay {
         /// The file.
@@ -69,7 +69,7 @@ pub enum Error {
         /// The range, 0 to 15.
         range: usize,
     },
-    /// The caller never started dumping a slot, so its cut is missing.
+    /// The caller never started dumping a slot, so no log offset was recorded for it.
     #[error("slot {slot} was not dumped")]
     SlotNotDumped {
         /// The slot.

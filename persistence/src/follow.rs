@@ -29,7 +29,8 @@ pub struct RecordRun {
 }
 
 impl RecordRun {
-    /// Visits each effect in order, passing its slot, its position in the range's log stream, and its bytes.
+    /// Visits each mutation in order, passing its slot, its position in the range's log stream, and its
+    /// bytes.
     ///
     /// # Errors
     ///
@@ -54,9 +55,9 @@ struct RunQueue {
     runs: VecDeque<Arc<RecordRun>>,
     first: u64,
     bytes: usize,
-    /// Written end offset of each range's log stream.
+    /// The offset up to which each range's log stream has been written.
     ends: Offsets,
-    /// Each follower's next run number.
+    /// The number of the next [`RecordRun`] that each follower will read.
     followers: BTreeMap<u64, u64>,
     next_follower: u64,
 }
@@ -88,8 +89,8 @@ impl Followers {
         }
     }
 
-    /// Restarts a range's log stream at this offset. Drops all followers, since none can resume from its
-    /// data.
+    /// Restarts a range's log stream at this offset. Drops all followers, since they cannot resume from the
+    /// data they have already received.
     pub(crate) fn restart_range(&self, range: usize, start: u64) {
         let mut list = self.list.lock();
         list.ends[range] = start;
@@ -97,7 +98,7 @@ impl Followers {
         list.trim();
     }
 
-    /// Written end offset of each range's log stream.
+    /// Returns the offset up to which each range's log stream has been written.
     pub(crate) fn ends(&self) -> Offsets {
         self.list.lock().ends
     }
@@ -165,7 +166,8 @@ impl LogFollower {
     /// [`Error::Behind`]: the follower fell too far behind. [`Error::Poisoned`].
     pub fn take(&mut self) -> Result<FollowerBatch, Error> {
         self.core.poison.check()?;
-        // Read before the list, so that the list holds every run of this generation.
+        // Read the generation before the list, so that the list is guaranteed to contain all of that
+        // generation's records.
         let generation = self.core.written.reached();
         self.told = generation;
         let mut list = self.core.followers.list.lock();
@@ -178,7 +180,7 @@ impl LogFollower {
         Ok(FollowerBatch { runs, generation })
     }
 
-    /// Waits until this follower has unconsumed runs.
+    /// Waits until new records are available for this follower.
     ///
     /// # Errors
     ///

@@ -8,8 +8,8 @@ use tokio::sync::watch;
 use crate::error::Error;
 use crate::poison::Poison;
 
-/// A group of effects that are written together. Every append returns the generation that will hold its
-/// effect. Later generations are greater.
+/// A batch of mutations that are written together. Every append returns the generation that will contain its
+/// mutation. Generations increase monotonically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Generation(pub(crate) u64);
 
@@ -17,7 +17,7 @@ impl Generation {
     /// The generation before any append. Waiting for it returns immediately.
     pub const NONE: Generation = Generation(0);
 
-    /// Its number. Other processes can use it as an id for the lifetime of this process.
+    /// Returns the generation number. Other processes can use it as an id for the lifetime of this process.
     pub fn number(self) -> u64 {
         self.0
     }
@@ -26,7 +26,7 @@ impl Generation {
 /// Result of an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AppendOutcome {
-    /// Wait for this generation to know that the effect is written or durable.
+    /// The generation to wait for to ensure that the mutation is written or durable.
     pub generation: Generation,
     /// True if the range has more than [`RANGE_PENDING_BYTES_MAX`](shared::limits::RANGE_PENDING_BYTES_MAX)
     /// bytes pending. If so, delay the reply and the client's next commands until the generation is written.

@@ -3,9 +3,9 @@
 //! Two nodes in a cluster compare histories to find the offset up to which their logs are identical. While
 //! one primary is writing, its replicas' logs are prefixes of its own.
 //!
-//! A **stretch** is the part of a log that one process wrote as primary. It has a random id and a start
-//! offset in each range. Two logs are identical up to the point where either one left their last common
-//! stretch.
+//! A [`HistorySegment`] is a log segment written by one process while it was the primary. It has a random id
+//! and a start offset in each range. Two logs are identical up to the point where their last common segment
+//! ends in either log.
 
 use rustidocs_runtime::rng;
 use shared::limits::{HISTORY_STRETCHES_MAX, RANGES};
@@ -15,50 +15,51 @@ use crate::layout::parse_canonical;
 /// An offset in each range's log stream.
 pub type Offsets = [u64; RANGES];
 
-/// Length of a stretch id: 40 hex digits, like a Redis replication id.
+/// Length of a [`HistorySegment`] id: 40 hex digits, like a Redis replication id.
 pub const STRETCH_ID_CHARS: usize = 40;
 
 const TITLE: &str = "rustidocs history 1";
 
 /// The part of a log that one process wrote as primary.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Stretch {
+pub struct HistorySegment {
     /// A random id of 40 hex digits.
     pub id: String,
     /// Start offset in each range.
     pub starts: Offsets,
 }
 
-/// The stretches of a log, oldest first. Only the last [`HISTORY_STRETCHES_MAX`] are kept.
+/// The segments of a log (see [`HistorySegment`]), oldest first. Only the last [`HISTORY_STRETCHES_MAX`] are
+/// kept.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LogHistory {
-    stretches: Vec<Stretch>,
+    stretches: Vec<HistorySegment>,
 }
 
 impl LogHistory {
-    /// The stretches, oldest first.
-    pub fn stretches(&self) -> &[Stretch] {
+    /// Returns the log segments, oldest first.
+    pub fn stretches(&self) -> &[HistorySegment] {
         &self.stretches
     }
 
-    /// The id of the last stretch, or empty if there is none.
+    /// Returns the id of the last [`HistorySegment`], or an empty string if there is none.
     pub fn id(&self) -> &str {
         self.stretches.last().map_or("", |last| &last.id)
     }
 
-    /// Returns this history plus a new stretch starting at these end offsets.
+    /// Returns this history extended with a new [`HistorySegment`] that starts at the given log end offsets.
     #[must_use]
     pub fn with_new_stretch(&self, ends: Offsets) -> LogHistory {
         let id = (0..STRETCH_ID_CHARS / 8).map(|_| format!("{:08x}", rng::random_u64() as u32)).collect();
         let mut stretches = self.stretches.clone();
-        stretches.push(Stretch { id, starts: ends });
+        stretches.push(HistorySegment { id, starts: ends });
         let forgotten = stretches.len().saturating_sub(HISTORY_STRETCHES_MAX);
         stretches.drain(..forgotten);
         LogHistory { stretches }
     }
 
-    /// Returns the offset in each range up to which this log, ending at `ends`, matches another. Returns
-    /// `None` if they have no stretch in common.
+    /// Returns the offset in each range up to which this log, which ends at `ends`, matches another log.
+    /// Returns `None` if the histories have no [`HistorySegment`] in common.
     pub fn common_prefix(&self, ends: &Offsets, other: &LogHistory, other_ends: &Offsets) -> Option<Offsets> {
         let (mine, theirs) = self.stretches.iter().enumerate().rev().find_map(|(mine, stretch)| {
             let theirs = other.stretches.iter().position(|other| other == stretch)?;
@@ -75,7 +76,7 @@ impl LogHistory {
     /// Encodes the history as text, with its CRC.
     pub fn encode(&self) -> String {
         let mut text = format!("{TITLE}\n");
-        for Stretch { id, starts } in &self.stretches {
+        for HistorySegment { id, starts } in &self.stretches {
             text += id;
             for start in starts {
                 text += &format!(" {start}");
@@ -90,7 +91,7 @@ impl LogHistory {
     ///
     /// # Errors
     ///
-    /// Returns a message if the input is malformed, has a bad CRC or has too many stretches.
+    /// Returns an error message if the input is malformed, has a bad CRC or has too many entries.
     pub fn decode(bytes: &[u8]) -> Result<LogHistory, &'static str> {
         let text = std::str::from_utf8(bytes).map_err(|_| "not valid UTF-8")?;
         let lines =
@@ -110,7 +111,7 @@ impl LogHistory {
     }
 }
 
-fn parse_stretch(line: &str) -> Option<Stretch> {
+fn parse_stretch(line: &str) -> Option<HistorySegment> {
     let mut words = line.split(' ');
     let id = words.next()?;
     let hex = |digit: u8| digit.is_ascii_digit() || (b'a'..=b'f').contains(&digit);
@@ -118,7 +119,7 @@ fn parse_stretch(line: &str) -> Option<Stretch> {
         return None;
     }
     let starts: Vec<u64> = words.map(parse_canonical).collect::<Option<_>>()?;
-    Some(Stretch { id: id.to_owned(), starts: starts.try_into().ok()? })
+    Some(HistorySegment { id: id.to_owned(), starts: starts.try_into().ok()? })
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! Slot ranges on disk: logs, bases, manifests, recovery. This crate is unaware of commands and peers.
+//! On-disk storage for slot ranges: log files, base files, manifests and recovery. This crate does not deal
+//! with commands or peers.
 //!
 //! The crate's `FORMAT.md` describes the format, the assumptions about the disk, and why rewriting is
 //! correct.
@@ -28,13 +29,14 @@
 //!   files.
 //! - `record`: records and their items. `record_buffer`: encodes items in place. `record_reader`: reads them
 //!   back. `header`: file headers.
-//! - `log`: a range's pending buffer, the writer that drains it, the reader, and rewriting into a new base.
+//! - `log`: a range's pending buffer, the writer that drains it, the reader, and compaction into a new base
+//!   file.
 //! - `atomic`: multi-slot writes. `dependency`: the items that tie their parts together.
-//! - `base`: base writer and reader.
+//! - `base`: writes and reads base files.
 //! - `recovery`: opens a directory as a store; [`RecoveryReport`]. [`check`] and [`repair`] handle
 //!   corruption.
-//! - `follow`: log followers. `history`: the primaries that wrote the log. `receive`: a range received from
-//!   another node. `unapplied`: the log of such a range.
+//! - `follow`: log followers. `history`: the primaries that wrote the log. `receive`: receives a range from
+//!   another node. `unapplied`: log records received from another node.
 //! - `generation`: write and sync progress. `sync`: group commit, through the `journal` or the logs
 //!   themselves. `sync_threads`: syncs files in parallel. `signal`: wakes the threads in `threads`, which are
 //!   tasks in a simulation.
@@ -43,16 +45,16 @@
 //!
 //! # The way of a write to the disk
 //!
-//! [`Store::append`] encodes the effect in place into the pending buffer of its range, under one uncontended
-//! mutex. It returns the [`Generation`] that will hold the effect.
+//! [`Store::append`] encodes the mutation directly into its range's pending buffer, under one uncontended
+//! mutex. It returns the [`Generation`] that will contain the mutation.
 //!
 //! One thread ([`Store::start`]) takes all buffers, writes them, and publishes the generation as written.
 //! Another calls fdatasync, according to the policy or as soon as a caller waits, and publishes the
 //! generation as durable. [`Store::wait_durable`] then returns.
 //!
 //! `examples/append_cost.rs` measured the cost of an append on two shared cores (AMD EPYC, Linux 6.18, ext4,
-//! `appendfsync everysec`). Each thread appended 500,000 157-byte effects per second across all slots. The
-//! median was 32 ns, of which 13 ns was encoding. The mean was 45 ns with either one or two threads.
+//! `appendfsync everysec`). Each thread appended 500,000 mutations of 157 bytes per second across all slots.
+//! The median was 32 ns, of which 13 ns was encoding. The mean was 45 ns with either one or two threads.
 
 mod atomic;
 mod base;
@@ -90,13 +92,13 @@ mod unapplied;
 pub use base::SlotEntries;
 pub use base::new::RewriteReport;
 pub use config::{Config, Fsync, RewritePolicy};
-pub use dependency::RequiredEnds;
+pub use dependency::RequiredOffsets;
 pub use error::Error;
 pub use follow::{FollowerBatch, LogFollower, RecordRun};
 pub use generation::{AppendOutcome, Generation};
-pub use history::{LogHistory, Offsets, STRETCH_ID_CHARS, Stretch};
+pub use history::{HistorySegment, LogHistory, Offsets, STRETCH_ID_CHARS};
 pub use log::backlog::Backlog;
-pub use log::piece::LogPiece;
+pub use log::piece::LogChunk;
 pub use log::rewrite::{Rewrite, RewriteStep, SlotDump};
 pub use log::writer::LogWriter;
 pub use range::RangeStatus;

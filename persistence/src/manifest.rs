@@ -12,9 +12,9 @@ use crate::layout::{RangeDir, parse_canonical};
 
 const TITLE: &str = "rustidocs range manifest ";
 const VERSION: u16 = 1;
-/// Keyword for a range without a base.
+/// Keyword for a range without a base file.
 const NONE: &str = "none";
-/// Keyword for a range that has no base yet because it is still being received.
+/// Keyword for a range that has no base file yet because it is still being received.
 const RECEIVING: &str = "receiving";
 
 /// Lists a range's live files.
@@ -22,13 +22,14 @@ const RECEIVING: &str = "receiving";
 pub struct Manifest {
     /// The range, 0 to 15.
     pub range: usize,
-    /// The base's number and size in bytes, if any.
+    /// The number and size in bytes of the base file, if there is one.
     pub base: Option<(u64, u64)>,
-    /// True while the range is being received from another node. It has no base yet and counts as empty.
+    /// True while the range is being received from another node. It has no base file yet and is treated as
+    /// empty.
     pub receiving: bool,
-    /// Offset in the log stream where the first increment starts.
+    /// Offset in the log stream where the first incremental file starts.
     pub start: u64,
-    /// Increment numbers, in order; never empty.
+    /// The sequence numbers of the incremental files, in order. Never empty.
     pub logs: Vec<u64>,
     /// The log stream was durable up to this offset.
     pub reaches: u64,

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keeps_the_first_reason() {
+    fn first_poison_reason_wins() {
         let poison = Poison::default();
         assert!(poison.check().is_ok());
         poison.set("the disk is full");

@@ -17,20 +17,21 @@ const REWRITE_RETRY: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 #[repr(align(128))]
 pub(crate) struct Range {
-    /// Effects queued for the writer. A leaf lock, taken while the caller holds its partition lock.
+    /// Mutations queued for the writer. This is a leaf lock, acquired while the caller holds its partition
+    /// lock.
     pub(crate) pending: Mutex<PendingRecords>,
     /// Files with unsynced data, and their written end offsets.
     pub(crate) unsynced: Mutex<Vec<UnsyncedFile>>,
     /// The on-disk manifest.
     pub(crate) manifest: Mutex<Manifest>,
-    /// Start offset of the active increment.
+    /// Start offset of the active incremental file.
     pub(crate) increment_start: AtomicU64,
     /// Offset up to which the log stream is durable.
     pub(crate) durable_end: AtomicU64,
     /// Number of times that the log stream has restarted.
     pub(crate) restarts: AtomicU64,
     pub(crate) base_bytes: AtomicU64,
-    /// Total size of all increments in bytes.
+    /// Total size of all incremental files in bytes.
     pub(crate) log_bytes: AtomicU64,
     pub(crate) rewriting: AtomicBool,
     /// Earliest time to retry a failed rewrite.
@@ -46,19 +47,19 @@ pub(crate) struct UnsyncedFile {
     pub(crate) restarts: u64,
 }
 
-/// Sizes of one range.
+/// File sizes for one range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RangeStatus {
-    /// Size of the base in bytes.
+    /// Size of the base file in bytes.
     pub base_bytes: u64,
-    /// Total size of all increments in bytes.
+    /// Total size of all incremental files in bytes.
     pub log_bytes: u64,
     /// True while the range is being rewritten.
     pub rewriting: bool,
 }
 
 impl Range {
-    /// A range whose log stream ends at `end`, with `log_bytes` bytes in all increments.
+    /// Creates a range whose log stream ends at `end` and whose incremental files total `log_bytes` bytes.
     pub(crate) fn new(manifest: Manifest, end: u64, log_bytes: u64) -> Range {
         Range {
             pending: Mutex::new(PendingRecords::new(end)),

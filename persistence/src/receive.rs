@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use shared::slot::Slot;
 
 use crate::base::SlotEntries;
-use crate::base::new::{NewBase, RewriteReport};
+use crate::base::new::{PendingBase, RewriteReport};
 use crate::error::Error;
 use crate::generation::Generation;
 use crate::log::pending::NextLog;
@@ -17,13 +17,13 @@ use crate::state::Core;
 /// A range being received. It counts as empty until [`RangeReceiver::finish`], even after a crash or a drop.
 #[derive(Debug)]
 pub struct RangeReceiver {
-    new: NewBase,
+    new: PendingBase,
 }
 
 impl RangeReceiver {
     /// Clears the range in memory and on disk, and starts its log stream at `start`. Blocks on disk I/O.
     pub(crate) fn begin(core: &Arc<Core>, range: usize, start: u64) -> Result<RangeReceiver, Error> {
-        let (new, log) = NewBase::create(core, range, |old, number| {
+        let (new, log) = PendingBase::create(core, range, |old, number| {
             let logs = vec![number];
             Some(Manifest { range: old.range, base: None, receiving: true, start, logs, reaches: start })
         })?;
@@ -35,7 +35,8 @@ impl RangeReceiver {
         Ok(RangeReceiver { new })
     }
 
-    /// Starts a slot and returns a sink for its entries, which reflect all its effects before `cut`.
+    /// Starts a slot and returns a sink for its entries, which reflect all writes to the slot before offset
+    /// `cut`.
     pub fn begin_slot(&mut self, slot: Slot, cut: u64) -> SlotEntries<'_> {
         self.new.base.begin_slot(slot, cut)
     }

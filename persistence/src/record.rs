@@ -15,7 +15,7 @@ pub(crate) const ITEM_HEADER_BYTES: usize = 6;
 /// Maximum payload size in bytes. A record accepts another item while below its target size.
 const PAYLOAD_BYTES_MAX: usize = RECORD_BYTES_TARGET + ITEM_BYTES_MAX;
 
-/// Reserved slot number for the cut table.
+/// Reserved slot number for the table of cut offsets.
 pub(crate) const CUTS_SLOT: u16 = u16::MAX;
 
 /// Reserved slot number for dependencies.
@@ -96,10 +96,10 @@ pub(crate) fn seal(mut records: &mut [u8]) {
     }
 }
 
-/// An effect: its slot, its position in the log stream, and its bytes.
+/// A logged mutation: its slot, its position in the log stream, and its bytes.
 pub(crate) type LocatedEffect<'a> = (Slot, u64, &'a [u8]);
 
-/// Parses the effects from complete records that continue a range's log stream at `offset`, or returns an
+/// Parses the mutations from complete records that continue a range's log stream at `offset`, or returns an
 /// error message.
 pub(crate) fn parse_effects(
     range: usize,
@@ -130,7 +130,7 @@ pub(crate) fn parse_effects(
     if records.is_empty() { Ok(items) } else { Err("the record's header is truncated") }
 }
 
-/// One effect or entry.
+/// A single logged mutation or base file entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordItem<'a> {
     /// The slot as written. The reader checks that it belongs to the range.
@@ -141,8 +141,8 @@ pub struct RecordItem<'a> {
     pub bytes: &'a [u8],
 }
 
-/// Iterates over the items in a record's payload. If one overruns it, yields its position as an error and
-/// stops.
+/// Iterates over the items in a record's payload. If an item extends past the end of the payload, yields the
+/// item's position as an error and stops.
 #[derive(Debug, Clone)]
 pub struct Items<'a> {
     payload: &'a [u8],

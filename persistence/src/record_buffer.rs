@@ -18,7 +18,7 @@ pub(crate) struct RecordBuffer {
 
 /// The encoded item is too long for its length field, or the encoder removed existing bytes.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct BadItem;
+pub(crate) struct InvalidRecordItem;
 
 impl RecordBuffer {
     /// An empty buffer whose first record will have this offset.
@@ -28,7 +28,11 @@ impl RecordBuffer {
 
     /// Adds an item; `encode` appends its bytes. Nothing is added on error or if `encode` panics.
     #[inline]
-    pub(crate) fn push(&mut self, slot: u16, encode: impl FnOnce(&mut Vec<u8>)) -> Result<(), BadItem> {
+    pub(crate) fn push(
+        &mut self,
+        slot: u16,
+        encode: impl FnOnce(&mut Vec<u8>),
+    ) -> Result<(), InvalidRecordItem> {
         let mut open =
             RollbackGuard { len: self.bytes.len(), record: self.record, buffer: self, done: false };
         let buffer = &mut *open.buffer;
@@ -45,7 +49,7 @@ impl RecordBuffer {
         let end = buffer.bytes.len();
         let Some(length) = end.checked_sub(at + ITEM_HEADER_BYTES).filter(|length| *length <= ITEM_BYTES_MAX)
         else {
-            return Err(BadItem);
+            return Err(InvalidRecordItem);
         };
         // The lengths fit: an item is at most ITEM_BYTES_MAX, and a record at most RECORD_BYTES_TARGET more.
         // `limits` asserts this.
@@ -153,7 +157,7 @@ mod tests {
     #[test]
     fn failed_item_is_rolled_back() {
         let mut buffer = RecordBuffer::new(0);
-        assert_eq!(buffer.push(1, Vec::clear), Err(BadItem));
+        assert_eq!(buffer.push(1, Vec::clear), Err(InvalidRecordItem));
         assert!(buffer.is_empty());
         buffer.push(1, |bytes| bytes.push(7)).unwrap();
         let end = buffer.end();

@@ -24,11 +24,11 @@ pub(crate) struct Signal {
 }
 
 impl Signal {
-    /// Raises the level if it is lower. Call it after a change under a lock that the sleeper takes after
-    /// [`Signal::clear`].
+    /// Raises the urgency to at least this level. Call this after making a change under a lock that the
+    /// waiting thread acquires after [`Signal::clear`].
     ///
-    /// If the change happened before the sleeper took that lock, the sleeper sees it. Otherwise, this load
-    /// sees the cleared level and raises it.
+    /// If the change happened before the waiting thread acquired that lock, it is visible to that thread.
+    /// Otherwise, this call observes the cleared level and raises it.
     #[inline]
     pub(crate) fn raise_after_lock(&self, urgency: Urgency) {
         if self.level.load(Ordering::Relaxed) < urgency as u8 {
@@ -36,12 +36,13 @@ impl Signal {
         }
     }
 
-    /// Raises the level if it is lower. After its next [`Signal::clear`], the sleeper sees everything that
-    /// was stored before.
+    /// Raises the urgency to at least this level. All earlier stores are visible to the waiting thread after
+    /// its next [`Signal::clear`].
     #[cold]
     pub(crate) fn raise(&self, urgency: Urgency) {
         if self.level.fetch_max(urgency as u8, Ordering::AcqRel) < urgency as u8 {
-            // A sleeper waiting for a higher level is not woken. It finds the work when it times out.
+            // A thread that is waiting for a higher level is not woken. It picks up the work when its wait
+            // times out.
             if *self.sleeper.lock() <= urgency as u8 {
                 self.raised.notify_all();
             }

@@ -21,12 +21,12 @@ pub(crate) struct Signal {
 }
 
 impl Signal {
-    /// Raises the level if it is lower.
+    /// Raises the urgency to at least this level.
     pub(crate) fn raise_after_lock(&self, urgency: Urgency) {
         self.raise(urgency);
     }
 
-    /// Raises the level if it is lower.
+    /// Raises the urgency to at least this level.
     pub(crate) fn raise(&self, urgency: Urgency) {
         if self.level.fetch_max(urgency as u8, Ordering::AcqRel) < urgency as u8 {
             self.raised.notify_waiters();

@@ -43,7 +43,7 @@ pub(crate) struct Core {
     pub(crate) syncer_signal: Signal,
     pub(crate) stop_writer: AtomicBool,
     pub(crate) stop_syncer: AtomicBool,
-    /// Writer and syncer, for callers that would block until they have run.
+    /// The writer and syncer, so that a caller can run them directly instead of blocking on them.
     #[cfg(feature = "sim")]
     pub(crate) drivers: Mutex<std::sync::Weak<crate::threads::Drivers>>,
     pub(crate) group_commits: AtomicU64,

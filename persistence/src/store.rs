@@ -17,7 +17,7 @@ use crate::generation::{AppendOutcome, Generation, GenerationWatermark};
 use crate::history::{LogHistory, Offsets};
 use crate::layout::StoreLayout;
 use crate::log::pending::PendingRecords;
-use crate::log::piece::LogPiece;
+use crate::log::piece::LogChunk;
 use crate::log::rewrite::{Rewrite, RewriteStep, SlotDump};
 use crate::log::writer::{Increment, LogWriter};
 use crate::manifest::{InstallError, Manifest, write_durably};
@@ -63,7 +63,7 @@ pub struct StoreStatus {
     pub group_commits: u64,
     /// Duration of the last group commit.
     pub last_commit: Duration,
-    /// Sizes of each range.
+    /// File sizes for each range.
     pub ranges: Vec<RangeStatus>,
 }
 
@@ -143,8 +143,8 @@ impl Store {
         self.owner.drivers.lock().take()
     }
 
-    /// Appends an effect for a slot; `encode` adds its bytes to the buffer. The caller must hold the lock
-    /// that orders this slot's writes.
+    /// Appends a mutation for a slot. `encode` writes the mutation's bytes to the buffer. The caller must
+    /// hold the slot's write lock.
     ///
     /// Never blocks on disk I/O. Costs 20 ns more than the encoding alone; see the crate docs for the
     /// measurement.
@@ -162,8 +162,8 @@ impl Store {
         Ok(appended)
     }
 
-    /// Poisons the store. The keyspace has already changed but the log lacks the effect, so nothing later may
-    /// be acknowledged.
+    /// Poisons the store. The keyspace has already changed but the change was not logged, so no later write
+    /// may be acknowledged.
     #[cold]
     pub(crate) fn poison_on_bad_item(&self, slot: Slot) -> Error {
         self.owner.core.poison_with_reason(&format!(
@@ -172,7 +172,7 @@ impl Store {
         self.owner.core.poison.error()
     }
 
-    /// A generation that covers every effect appended so far.
+    /// Returns a generation that covers everything appended so far.
     pub fn generation(&self) -> Generation {
         Generation(self.owner.core.open_generation.load(Ordering::Acquire))
     }
@@ -304,8 +304,8 @@ impl Store {
         ranges.max_by_key(|(_, range)| range.log_bytes.load(Ordering::Relaxed)).map(|(range, _)| range)
     }
 
-    /// Starts rewriting a range's log into a new base while writes continue. The caller steps the result.
-    /// [`Store::rewrite`] runs all steps, blocking the thread.
+    /// Starts rewriting a range's log into a new base file while writes continue. The caller drives the
+    /// returned rewrite one step at a time. [`Store::rewrite`] runs all steps, blocking the thread.
     ///
     /// # Errors
     ///
@@ -370,12 +370,12 @@ impl Store {
         receive.finish().map(drop)
     }
 
-    /// Written end offset of each range's log stream.
+    /// Returns the offset up to which each range's log stream has been written.
     pub fn written_ends(&self) -> Offsets {
         self.owner.core.followers.ends()
     }
 
-    /// Follows the log from now on.
+    /// Creates a follower that receives all records written from now on.
     pub fn follow(&self) -> LogFollower {
         LogFollower::new(&self.owner.core)
     }
@@ -385,18 +385,18 @@ impl Store {
     /// # Errors
     ///
     /// [`Error::Io`].
-    pub fn read_log(&self, range: usize, from: u64, until: u64) -> Result<Option<LogPiece>, Error> {
+    pub fn read_log(&self, range: usize, from: u64, until: u64) -> Result<Option<LogChunk>, Error> {
         let core = &*self.owner.core;
         let state = core.ranges.get(range).ok_or(Error::NoSuchRange { range })?;
-        // Without threads, the journal holds nothing that the files lack.
+        // If the background threads are not running, all journal data is already in the log files.
         let flush = self.owner.threads.lock().as_ref().map(|threads| threads.flush(range));
         flush.map_or(Ok(()), |flush| flush())?;
         let manifest = state.manifest.lock();
-        LogPiece::open(&core.layout.range(range), &manifest, from, until)
+        LogChunk::open(&core.layout.range(range), &manifest, from, until)
     }
 
-    /// The log end offset of a slot's range. When read under the lock that orders the slot's writes, it is
-    /// the cut for the slot's contents.
+    /// Returns the end offset of the log for a slot's range. If read while holding the slot's write lock,
+    /// this offset corresponds exactly to the slot's current contents.
     pub fn cut(&self, slot: Slot) -> u64 {
         let pending: &Mutex<PendingRecords> = &self.owner.core.ranges[slot.range()].pending;
         pending.lock().end()
@@ -421,7 +421,8 @@ impl Store {
         self.owner.core.history.lock().clone()
     }
 
-    /// Durably records the history. Call it before appending anything in a new stretch. Blocks on disk I/O.
+    /// Durably records the history. Call this before appending anything under a new history entry. Blocks on
+    /// disk I/O.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! The store id, which distinguishes this copy of the data from another in the same directory.
+//! The store id, which distinguishes this store from any other store created in the same directory.
 
 use std::fmt;
 use std::str::FromStr;

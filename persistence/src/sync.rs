@@ -173,7 +173,7 @@ impl Syncer {
     fn commit(&mut self, logs: &[(usize, Arc<LogFile>)], tell: &mut dyn FnMut()) -> Result<(), Error> {
         if self.journal.is_none() && !self.without_journal {
             let created = Journal::create(&self.core.layout);
-            // A full disk is one possible cause. The logs alone are enough.
+            // This can happen if the disk is full. The store still works without a journal.
             let told =
                 created.inspect_err(|error| tracing::warn!(%error, "no journal; syncing logs directly"));
             self.journal = told.ok();
@@ -183,7 +183,7 @@ impl Syncer {
         let much =
             stretches.map(|stretch| stretch.end - stretch.start).sum::<u64>() > JOURNAL_RECORD_BYTES_MAX;
         let Some(journal) = self.journal.as_mut().filter(|_| !much) else {
-            // With a lot of data, most of it is already on disk or in flight.
+            // When there is a lot of data, most of it is already on disk or being written back.
             return self.sync_logs(logs, tell);
         };
         let committed = journal.commit(logs, tell);
@@ -246,7 +246,7 @@ impl Core {
         self.syncing.store(false, Ordering::SeqCst);
     }
 
-    /// Returns true if a caller is waiting for unwritten effects to become durable.
+    /// Returns true if a caller is waiting for the durability of data that has not been written yet.
     pub(crate) fn needs_write(&self) -> bool {
         self.wanted_durable.load(Ordering::SeqCst) > self.written.reached().0
     }

@@ -38,7 +38,7 @@ struct Queue {
 }
 
 impl SyncThreads {
-    /// Starts as many threads as are useful in addition to the caller's.
+    /// Starts as many helper threads as are useful, given that the calling thread also syncs files.
     ///
     /// # Errors
     ///
@@ -57,7 +57,7 @@ impl SyncThreads {
     ///
     /// # Errors
     ///
-    /// One file's [`Error::Io`], after all have been tried.
+    /// Returns the [`Error::Io`] of one of the failed files, after all files have been attempted.
     pub(crate) fn sync(&self, files: impl Iterator<Item = Arc<LogFile>>) -> Result<(), Error> {
         let mut queue = self.state.queue.lock();
         queue.files.extend(files);

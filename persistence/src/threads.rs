@@ -17,7 +17,7 @@ use crate::sync::{NextSync, Syncer};
 #[derive(Debug)]
 pub(crate) struct Threads {
     core: Arc<Core>,
-    /// The thread's writer. Other threads can borrow it to write immediately.
+    /// The log writer used by the writer thread. Other threads can borrow it to write immediately.
     lent: Arc<Mutex<LogWriter>>,
     writer: JoinHandle<()>,
     syncer: JoinHandle<()>,
@@ -48,7 +48,7 @@ impl Threads {
     /// Writes everything pending on the calling thread. Returns false if the writer is busy.
     pub(crate) fn write_now(&self) -> bool {
         self.lent.try_lock().is_some_and(|mut writer| {
-            // An error has poisoned the store, so every waiting caller gets it.
+            // An error poisons the store, so it is reported to every waiting caller.
             let _poisoned = writer.step();
             true
         })
@@ -101,7 +101,7 @@ fn run_writer(writer: &Mutex<LogWriter>) {
             let until = Instant::now() + Duration::from_millis(WRITE_DELAY_MS);
             let waited_for = core.writer_signal.wait(Urgency::Now, Some(until));
             if !waited_for && core.written.reached() > before {
-                // Another thread has since written, so any pending effects are new.
+                // Another thread has written in the meantime, so any pending data was appended only recently.
                 continue;
             }
         }
@@ -127,7 +127,8 @@ fn run_syncer(syncer: &mut Syncer, writer: &Mutex<LogWriter>) {
             false => syncer.step(Instant::now()),
         };
         if core.stop_syncer.load(Ordering::Acquire) || when.is_ok() && core.needs_write() {
-            // The step may have cleared the signal for this, or the signal arrived during the step.
+            // The step may have cleared the corresponding signal, or the signal may have arrived during the
+            // step.
             continue;
         }
         let _woken = match when {

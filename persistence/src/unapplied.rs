@@ -16,16 +16,16 @@ pub struct UnappliedRecords<'r> {
 }
 
 impl UnappliedRecords<'_> {
-    /// The slot of each effect.
+    /// Returns the slot of each mutation.
     pub fn slots(&self) -> impl Iterator<Item = Slot> {
         self.effects.iter().map(|(slot, ..)| *slot)
     }
 }
 
 impl Store {
-    /// Appends runs of records from another node's logs verbatim, each to its range, in a single generation.
-    /// The records must be complete and continue the log streams. Apply their effects before appending
-    /// anything else to these ranges.
+    /// Appends batches of records from another node's logs to their respective ranges, verbatim and in a
+    /// single generation. The records must be complete and must continue the log streams. Apply them before
+    /// appending anything else to these ranges.
     ///
     /// # Errors
     ///
@@ -51,8 +51,8 @@ impl Store {
         Ok(UnappliedRecords { effects, appended })
     }
 
-    /// Applies appended effects. `each` receives every effect's slot, log stream position and bytes, in
-    /// order.
+    /// Applies the appended records. Calls `each` in order with every mutation's slot, log stream position
+    /// and bytes.
     ///
     /// # Errors
     ///

@@ -31,30 +31,30 @@ pub const RANGES: usize = SLOTS / SLOTS_PER_RANGE;
 /// Maximum cluster size: the specification's "up to 1000 nodes".
 pub const CLUSTER_NODES_MAX: usize = 1_000;
 
-/// Maximum active or queued slot transfers per node.
+/// Maximum number of active or queued slot transfers per node.
 pub const TRANSFERS_MAX: usize = 64;
 
-/// Maximum accepted slot transfers that a shard remembers. The oldest are evicted.
+/// Maximum number of accepted slot transfers that a shard remembers. The oldest are evicted.
 pub const TRANSFERS_TAKEN_MAX: usize = 64;
 
-/// Maximum slot transfers in `nodes.conf`.
+/// Maximum number of slot transfers in `nodes.conf`.
 pub const TRANSFERS_RECORDED_MAX: usize = TRANSFERS_MAX + TRANSFERS_TAKEN_MAX;
 
 /// Size of the `nodes.conf` journal, in bytes. Holds about fifty changes for a small cluster. A change that
 /// does not fit rewrites the file immediately.
 pub const NODES_CONF_JOURNAL_BYTES: usize = 128 * 1024;
 
-/// Maximum completed slot transfers listed by `CLUSTER GETSLOTMIGRATIONS`.
+/// Maximum number of completed slot transfers listed by `CLUSTER GETSLOTMIGRATIONS`.
 pub const TRANSFERS_SHOWN_MAX: usize = 16;
 
-/// Maximum time a request waits for a slot handover, in milliseconds. A typical wait is about ten.
+/// Maximum time a request waits for a slot handover, in milliseconds. A typical wait is about 10 ms.
 pub const TRANSFER_WAIT_MS: u64 = 5_000;
 
-/// Maximum permanently rejected transfers that a node remembers. The oldest are evicted.
+/// Maximum number of permanently rejected transfers that a node remembers. The oldest are evicted.
 pub const TRANSFERS_REFUSED_MAX: usize = 1_024;
 
-/// Maximum copies, including the primary, that must have a write before it counts as saved. Additional
-/// replicas follow asynchronously.
+/// Maximum number of nodes, including the primary, that must store a write before it counts as saved.
+/// Additional replicas are updated asynchronously.
 pub const IN_SYNC_COPIES_MAX: usize = 16;
 
 /// Highest epoch that a node accepts. Otherwise one forged packet could exhaust the election epochs.
@@ -63,54 +63,57 @@ pub const EPOCH_MAX: u64 = 1 << 48;
 /// Maximum cluster bus packet size, in bytes. A published message and its channel must fit in one packet.
 pub const BUS_PACKET_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Maximum size of any other packet, in bytes. A node allows this much memory per connecting peer before
-/// identifying it. Fits a vote with the in-sync sets of 1,400 shards.
+/// Maximum size of a packet other than a published message, in bytes. A node allows this much memory per
+/// connecting peer before the peer is identified. Large enough for a vote with the in-sync sets of 1,400
+/// shards.
 pub const GOSSIP_PACKET_BYTES_MAX: usize = 1024 * 1024;
 
 /// Maximum bytes queued on one cluster bus link. A peer that stops reading is disconnected before its
 /// messages exhaust the node's memory.
 pub const BUS_QUEUE_BYTES_MAX: usize = 2 * BUS_PACKET_BYTES_MAX;
 
-/// Maximum subscription changes that a node sends incrementally. A peer that missed more gets the full 2 KiB
-/// set.
+/// Maximum number of subscription changes that a node sends incrementally. A peer that missed more than this
+/// is sent the full 2 KiB set.
 pub const INTEREST_CHANGES_MAX: usize = 256;
 
 /// Maximum time a SUBSCRIBE confirmation waits for all peers to acknowledge it, in milliseconds. A peer that
 /// has not replied by then gets the full set again over another link.
 pub const INTEREST_HEARD_MS_MAX: u64 = 500;
 
-/// Time that peers keep forwarding messages after the last subscriber leaves, in milliseconds. A subscriber
-/// that returns within it does not have to wait.
+/// How long peers keep forwarding messages after the last subscriber leaves, in milliseconds. A client that
+/// resubscribes within this period does not have to wait.
 pub const INTEREST_KEPT_MS_MAX: u64 = 1_000;
 
-/// Maximum inbound cluster bus links: one per peer, plus headroom for reconnects.
+/// Maximum number of inbound cluster bus links: one per peer, plus headroom for reconnects.
 pub const BUS_LINKS_MAX: usize = 2 * CLUSTER_NODES_MAX;
 
-/// Maximum concurrent TLS handshakes on the cluster bus, per direction. Each briefly occupies the bus thread,
-/// so gossip never waits behind more than a few.
+/// Maximum number of concurrent TLS handshakes on the cluster bus, per direction. Each briefly occupies the
+/// bus thread, so gossip never waits behind more than a few.
 pub const BUS_HANDSHAKES_MAX: usize = 16;
 
-/// Maximum requests from one client that a node forwards in a batch before replying. Reduced while replies
-/// are large.
+/// Maximum number of requests from one client that a node forwards in a batch before replying. Reduced while
+/// replies are large.
 pub const PROXY_BATCH_REQUESTS_MAX: usize = 1_024;
 
-/// Request bytes from one client that trigger forwarding. The last request may exceed this.
+/// Number of request bytes from one client that triggers forwarding of the batch. The last request may exceed
+/// this.
 pub const PROXY_BATCH_BYTES_MAX: usize = 1024 * 1024;
 
-/// Connections per peer shared by one worker's clients. With two, a large reply delays only half of the
-/// clients.
+/// Number of connections per peer, shared by one worker's clients. With two connections, a large reply delays
+/// only half of the clients.
 pub const PROXY_LINKS_PER_PEER: usize = 2;
 
-/// Maximum dedicated peer connections. Each belongs to one client while it blocks on or watches keys.
+/// Maximum number of dedicated peer connections. Each belongs to one client while it blocks on or watches
+/// keys.
 pub const PROXY_DEDICATED_MAX: usize = 1_024;
 
-/// Maximum idle dedicated connections per worker.
+/// Maximum number of idle dedicated connections per worker.
 pub const PROXY_DEDICATED_IDLE_MAX: usize = 32;
 
 /// Maximum bulk string size in a request or reply, in bytes: Redis's `proto-max-bulk-len`.
 pub const BULK_BYTES_MAX: usize = 512 * 1024 * 1024;
 
-/// Maximum arguments per request: Redis's multibulk length limit.
+/// Maximum number of arguments per request: Redis's multibulk length limit.
 pub const REQUEST_ARGS_MAX: usize = 1024 * 1024;
 
 /// Maximum inline request size, in bytes: Redis's `PROTO_INLINE_MAX_SIZE`.
@@ -119,7 +122,7 @@ pub const INLINE_BYTES_MAX: usize = 64 * 1024;
 /// Maximum bytes of pending requests per client: Redis's `client-query-buffer-limit`.
 pub const QUERY_BUFFER_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
-/// Maximum arguments per request from an unauthenticated client, as in redis-server.
+/// Maximum number of arguments per request from an unauthenticated client, as in redis-server.
 pub const UNAUTHENTICATED_ARGS_MAX: usize = 10;
 
 /// Maximum argument size from an unauthenticated client, in bytes, as in redis-server.
@@ -129,7 +132,8 @@ pub const UNAUTHENTICATED_BULK_BYTES_MAX: usize = 16 * 1024;
 /// never requests this much before AUTH.
 pub const UNAUTHENTICATED_UNSENT_BYTES_MAX: usize = 256 * 1024;
 
-/// Reply bytes for an unauthenticated client before the worker yields to other clients.
+/// Number of reply bytes that a worker produces for an unauthenticated client before yielding to other
+/// clients.
 pub const UNAUTHENTICATED_BATCH_REPLY_BYTES_MAX: usize = 64 * 1024;
 
 /// Maximum reply size that the cluster client reads, in bytes. Matches redis-server's request buffer limit.
@@ -138,8 +142,8 @@ pub const REPLY_BYTES_MAX: usize = 1024 * 1024 * 1024;
 /// Maximum reply nesting depth that the cluster client reads.
 pub const REPLY_NESTING_MAX: usize = 16;
 
-/// Maximum in-flight requests per cluster client connection. A server at full speed handles them in two
-/// milliseconds.
+/// Maximum number of in-flight requests per cluster client connection. A server at full speed handles them in
+/// two milliseconds.
 pub const IN_FLIGHT_REQUESTS_MAX: usize = 4_096;
 
 /// Maximum bytes of queued or in-flight requests per connection.
@@ -148,13 +152,15 @@ pub const IN_FLIGHT_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Bytes that the cluster client batches into one socket write. A larger request is written alone.
 pub const WRITE_GATHER_BYTES: usize = 256 * 1024;
 
-/// Maximum messages queued per subscription. The busiest document sends this many in a fifth of a second.
+/// Maximum number of messages queued per subscription. The busiest document sends this many in a fifth of a
+/// second.
 pub const SUBSCRIPTION_MESSAGES_MAX: usize = 4_096;
 
 /// Maximum bytes queued per subscription. The last message may exceed this.
 pub const SUBSCRIPTION_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Time a *saved* barrier batches edits before the next one on the same shard, in milliseconds.
+/// Interval between *saved* barriers on the same shard, in milliseconds. Edits are batched during this
+/// interval.
 pub const BARRIER_INTERVAL_MS: u64 = 20;
 
 /// Maximum bytes of published but unsaved edits per client.
@@ -184,57 +190,59 @@ pub const CLIENT_MESSAGES_PER_SECOND_MAX: u32 = 5_000;
 /// Maximum message burst from one WebSocket client.
 pub const CLIENT_MESSAGES_BURST_MAX: u32 = 10_000;
 
-/// Maximum authorized HTTP and WebSocket connections to the document service.
+/// Maximum number of authorized HTTP and WebSocket connections to the document service.
 pub const CONNECTIONS_MAX: usize = 20_000;
 
-/// Maximum not-yet-authorized connections to the document service. Each extra one evicts an older one.
+/// Maximum number of connections to the document service that are not yet authorized. At the limit, each new
+/// connection evicts an older one.
 pub const STRANGERS_MAX: usize = 1_000;
 
-/// Maximum bytes a WebSocket can send before it is authorized. Fits the tokens for several documents.
+/// Maximum bytes a WebSocket can send before it is authorized. Large enough for the tokens for several
+/// documents.
 pub const STRANGER_BYTES_MAX: usize = 32 * 1024;
 
-/// Maximum documents a WebSocket can request before it is authorized for one.
+/// Maximum number of documents a WebSocket can request before it is authorized for one.
 pub const STRANGER_DOCUMENTS_MAX: usize = 16;
 
-/// Maximum document service log lines per minute about unauthorized clients.
+/// Maximum number of log lines per minute that the document service writes about unauthorized clients.
 pub const STRANGER_LOG_LINES_MAX: usize = 10;
 
-/// Maximum reason length in such a line, in bytes.
+/// Maximum length of the reason in a log line about an unauthorized client, in bytes.
 pub const STRANGER_LOG_LINE_BYTES_MAX: usize = 300;
 
 /// File descriptors that the document service reserves for node connections and spreadsheet processes. If the
 /// open file limit is low, it reserves a quarter of it.
 pub const OPEN_FILES_RESERVED: usize = 2_048;
 
-/// Maximum HTTP request head size, in bytes. Fits the largest token plus some cookies.
+/// Maximum HTTP request head size, in bytes. Large enough for the largest token plus some cookies.
 pub const HTTP_HEAD_BYTES_MAX: usize = 16 * 1024;
 
-/// Maximum open documents in the document service.
+/// Maximum number of open documents in the document service.
 pub const ROOMS_MAX: usize = 10_000;
 
-/// Maximum documents multiplexed over one WebSocket, as with HocuspocusProvider.
+/// Maximum number of documents multiplexed over one WebSocket, as with HocuspocusProvider.
 pub const SOCKET_DOCUMENTS_MAX: usize = 100;
 
 /// Maximum HocuspocusProvider stateless message size, in bytes.
 pub const STATELESS_BYTES_MAX: usize = 64 * 1024;
 
-/// Maximum stateless messages per second, per client and document. Faster clients are throttled.
+/// Maximum number of stateless messages per second, per client and document. Faster clients are throttled.
 pub const STATELESS_PER_SECOND_MAX: u32 = 100;
 
-/// Maximum stateless message burst from such a client.
+/// Maximum burst of stateless messages per client and document.
 pub const STATELESS_BURST_MAX: u32 = 100;
 
-/// Maximum WebSocket clients per document.
+/// Maximum number of WebSocket clients per document.
 pub const ROOM_CLIENTS_MAX: usize = 2_000;
 
-/// Maximum WebSockets per user across the document service. Everyone sharing a link or token counts as one
-/// user. The last connection to a document counts until the document is closed.
+/// Maximum number of WebSockets per user across the document service. Everyone sharing a link or token counts
+/// as one user. The last connection to a document counts until the document is closed.
 pub const PERSON_CONNECTIONS_MAX: usize = 1_000;
 
-/// Maximum spreadsheets one user can have open in browsers.
+/// Maximum number of spreadsheets that one user can have open in the web app.
 pub const PERSON_SHEETS_MAX: usize = 64;
 
-/// Maximum browser sessions per user and spreadsheet.
+/// Maximum number of web client sessions per user and spreadsheet.
 pub const PERSON_SHEET_VIEWERS_MAX: usize = 250;
 
 const _: () = assert!(
@@ -244,25 +252,27 @@ const _: () = assert!(
     "one user must not exhaust the shared limit"
 );
 
-/// Maximum requests queued for a document's room. At the limit, the service stops reading from that
+/// Maximum number of requests queued for a document's room. At the limit, the service stops reading from that
 /// document's clients.
 pub const ROOM_INBOX_MESSAGES_MAX: usize = 1_024;
 
-/// Maximum edits per document awaiting a publish acknowledgment. At the limit, the service stops reading from
-/// that document's clients.
+/// Maximum number of edits per document awaiting a publish acknowledgment. At the limit, the service stops
+/// reading from that document's clients.
 pub const ROOM_PUBLISHING_MAX: usize = 4_096;
 
-/// Maximum total size of such edits, in bytes. The last one may exceed this.
+/// Maximum total size of the edits awaiting a publish acknowledgment, in bytes. The last edit may exceed
+/// this.
 pub const ROOM_PUBLISHING_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Maximum awareness and stateless messages per document awaiting a publish acknowledgment. Any more are
-/// dropped.
+/// Maximum number of awareness and stateless messages per document awaiting a publish acknowledgment. Any
+/// more are dropped.
 pub const ROOM_PRESENCE_PUBLISHING_MAX: usize = 4_096;
 
-/// Maximum total size of such messages, in bytes. The last one may exceed this.
+/// Maximum total size of the awareness and stateless messages awaiting a publish acknowledgment, in bytes.
+/// The last message may exceed this.
 pub const ROOM_PRESENCE_PUBLISHING_BYTES_MAX: usize = AWARENESS_BYTES_MAX;
 
-/// Maximum messages that a room processes and relays as one batch.
+/// Maximum number of messages that a room processes and relays as one batch.
 pub const ROOM_BATCH_MESSAGES: usize = 256;
 
 /// Maximum HTTP request body size, in bytes.
@@ -271,7 +281,7 @@ pub const HTTP_BODY_BYTES_MAX: usize = 64 * 1024;
 /// Maximum workspace name length, in bytes.
 pub const WORKSPACE_BYTES_MAX: usize = 200;
 
-/// Maximum documents per list response.
+/// Maximum number of documents per list response.
 pub const DOCUMENTS_LISTED_MAX: usize = 1_000;
 
 /// Maximum token size, in bytes. Proxies accept about 8 KiB of headers.
@@ -280,19 +290,21 @@ pub const TOKEN_BYTES_MAX: usize = 4 * 1024;
 /// Minimum token signing secret size, in bytes: the hash length (RFC 7518, 3.2).
 pub const TOKEN_SECRET_BYTES_MIN: usize = 32;
 
-/// Maximum public key set (JWKS) size, in bytes. Fits a few hundred keys.
+/// Maximum public key set (JWKS) size, in bytes. Large enough for a few hundred keys.
 pub const JWKS_BYTES_MAX: usize = 256 * 1024;
 
 /// Maximum user name or id length in a token, in bytes.
 pub const PERSON_BYTES_MAX: usize = 200;
 
-/// Maximum size of an edit's author, in bytes of JSON. Holds a name, an id and a link, possibly escaped.
+/// Maximum size of an edit's author information, in bytes of JSON. Large enough for a name, an id and a link,
+/// even when escaped.
 pub const AUTHOR_BYTES_MAX: usize = 8 * PERSON_BYTES_MAX;
 
-/// Maximum active links per document.
+/// Maximum number of active links per document.
 pub const DOCUMENT_LINKS_MAX: usize = 1_000;
 
-/// Maximum link changes queued per connection. A connection that misses some rechecks its permissions anyway.
+/// Maximum number of link changes queued per connection. A connection that misses some rechecks its
+/// permissions anyway.
 pub const LINK_CHANGES_MAX: usize = 64;
 
 /// Maximum control channel request size, in bytes.
@@ -301,7 +313,7 @@ pub const CONTROL_REQUEST_BYTES_MAX: usize = 16 * 1024;
 /// Maximum length of a control request's id or reply channel, in bytes.
 pub const CONTROL_NAME_BYTES_MAX: usize = 200;
 
-/// Maximum concurrent control channel requests.
+/// Maximum number of concurrent control channel requests.
 pub const CONTROL_REQUESTS_MAX: usize = 64;
 
 /// Maximum size of a document channel message or log entry, in bytes. Redis disconnects subscribers that fall
@@ -316,39 +328,40 @@ pub const LONG_MESSAGE_BYTES_MAX: usize = 65 * 1024 * 1024;
 /// messages concurrently and queues the rest.
 pub const LONG_MESSAGE_BYTES_MIN: usize = 1024 * 1024;
 
-/// Maximum long messages read concurrently across all WebSocket clients.
+/// Maximum number of long messages read concurrently across all WebSocket clients.
 pub const LONG_MESSAGES_MAX: usize = 8;
 
-/// Maximum concurrent long messages per user.
+/// Maximum number of concurrent long messages per user.
 pub const PERSON_LONG_MESSAGES_MAX: usize = 2;
 
-/// Minimum transfer rate of a long message while others may be waiting for its permit, in bytes per second:
-/// one megabit.
+/// Minimum transfer rate of a long message while other clients may be waiting for its permit, in bytes per
+/// second. Equal to 1 Mbit/s.
 pub const LONG_MESSAGE_BYTES_PER_SECOND_MIN: usize = 125_000;
 
 /// Chunk size for splitting large updates, in bytes. Each chunk merges in a millisecond and is relayed before
 /// the next.
 pub const PIECE_BYTES: usize = 256 * 1024;
 
-/// Maximum awareness state per client, in bytes of JSON. Fits a name, a caret and a small image. The client
-/// resends it whenever its caret moves.
+/// Maximum awareness state per client, in bytes of JSON. Large enough for a name, a caret and a small image.
+/// The client resends it whenever its caret moves.
 pub const AWARENESS_STATE_BYTES_MAX: usize = 128 * 1024;
 
 /// Maximum total awareness state per document, in bytes. Later states are dropped.
 pub const AWARENESS_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Maximum clients per awareness message.
+/// Maximum number of clients per awareness message.
 pub const AWARENESS_CLIENTS_MAX: usize = 1_024;
 
-/// Maximum Yjs clients per WebSocket client. Most apps use one per document, but some combine a few.
+/// Maximum number of Yjs clients per WebSocket client. Most apps use one per document, but some combine a
+/// few.
 pub const CONNECTION_PRESENCES_MAX: usize = 16;
 
-/// Maximum size of a document produced by editors and imports, in bytes as one Yjs update. Fits the largest
-/// message on top of existing content.
+/// Maximum size of a document produced by editors and imports, in bytes as one Yjs update. Large enough for
+/// the largest message on top of existing content.
 pub const DOCUMENT_BYTES_MAX: usize = 128 * 1024 * 1024;
 
-/// Maximum document weight that a service accepts regardless of available memory, in bytes. A document's
-/// weight is at least four times its encoded size.
+/// Maximum estimated memory usage of a document that a service accepts, in bytes, regardless of available
+/// memory. The estimate is at least four times the document's encoded size.
 pub const DOCUMENT_WEIGHT_BYTES_MAX: usize = 8 * DOCUMENT_BYTES_MAX;
 
 /// Maximum saved document size that can be loaded, in bytes. Twice what a service accepts, because two
@@ -358,19 +371,21 @@ pub const STATE_BYTES_MAX: usize = DOCUMENT_WEIGHT_BYTES_MAX / 2;
 /// Maximum client clock. The merge engine uses signed 32-bit integers for lengths and clock differences.
 pub const CLOCK_MAX: u32 = (1 << 31) - 1;
 
-/// Maximum blocks, and values in them, per client update. Each uses about 250 bytes of memory once applied.
+/// Maximum number of blocks, and of values within them, per client update. Each uses about 250 bytes of
+/// memory once applied.
 pub const UPDATE_BLOCKS_MAX: usize = 1 << 20;
 
-/// Maximum distinct clients per update. Even a state that merges years of sessions has fewer.
+/// Maximum number of distinct clients per update. Even a state that merges years of sessions has fewer.
 pub const UPDATE_CLIENTS_MAX: usize = 1 << 16;
 
-/// Maximum edits between the same neighbors that the merge engine examines per update. Two users who each
-/// make 2,000 concurrent inserts at the same position need 4 million checks, which takes under 0.4 s of CPU
-/// time (example `replay crowd`, release).
+/// Maximum number of edits between the same neighbors that the merge engine examines per update. Two users
+/// who each make 2,000 concurrent inserts at the same position need 4 million checks, which takes under 0.4 s
+/// of CPU time (example `replay crowd`, release).
 pub const UPDATE_LOOKS_MAX: usize = 1 << 22;
 
-/// Maximum updates per document waiting on a missing dependency. The service publishes over two connections,
-/// so its edits may arrive out of order. Fits everything it has in flight.
+/// Maximum number of updates per document waiting on a missing dependency. The service publishes over two
+/// connections, so its edits may arrive out of order. The limit covers all edits that the service can have in
+/// flight.
 pub const PENDING_UPDATES_MAX: usize = 2 * ROOM_PUBLISHING_MAX;
 
 /// Maximum bytes of updates per document waiting on a missing dependency.
@@ -387,33 +402,34 @@ pub const FORMULA_STORED_BYTES_MAX: usize = 64 * 1024;
 /// requests before reading any reply stays below this.
 pub const UNSENT_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// Reply bytes for one client before the worker yields to other clients. The last reply may exceed this.
+/// Number of reply bytes that a worker produces for one client before yielding to other clients. The last
+/// reply may exceed this.
 pub const BATCH_REPLY_BYTES_MAX: usize = 1024 * 1024;
 
 /// Maximum nesting depth of shared types, and of plain values within one. A nested list in an editor takes
 /// two or three levels. A recursive reader needs about 2 KiB of stack per level.
 pub const UPDATE_NESTING_MAX: usize = 256;
 
-/// Maximum entries in the list of a document's other roots.
+/// Maximum number of entries in the list of a document's additional root types.
 pub const ROOTS_LISTED_MAX: usize = 100;
 
-/// Maximum root name length in that list, in characters.
+/// Maximum length of a name in the list of additional root types, in characters.
 pub const ROOT_NAME_CHARS_MAX: usize = 40;
 
 /// Maximum unlisted data in `meta`, and non-text data in `content`, in bytes. Clients store a title or some
 /// formatting there.
 pub const ROOT_USUAL_BYTES_MAX: usize = 4 * 1024;
 
-/// Maximum size of an effect or entry in a range file, in bytes. No client command is larger. Together with
-/// [`RECORD_BYTES_TARGET`], it fits in a 32-bit length field.
+/// Maximum size of a logged write or entry in a range file, in bytes. No client command is larger. The sum of
+/// this and [`RECORD_BYTES_TARGET`] fits in a 32-bit length field.
 pub const ITEM_BYTES_MAX: usize = 2 * QUERY_BUFFER_BYTES_MAX;
 
 /// Size at which a record is sealed, in bytes. Recovery reads this much at a time, and a corrupt record loses
 /// at most this much.
 pub const RECORD_BYTES_TARGET: usize = 1024 * 1024;
 
-/// Maximum bytes of effects per range buffered for the disk. Beyond this, replies are delayed. The fastest
-/// writer on one range produces this much in half a second.
+/// Maximum size of the writes buffered per range before they reach disk, in bytes. Beyond this, replies are
+/// delayed. The fastest writer on one range produces this much in half a second.
 pub const RANGE_PENDING_BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// Capacity that a range's pending buffer retains after a burst, in bytes. The fastest writer fills it in two
@@ -424,17 +440,17 @@ pub const RANGE_PENDING_BYTES_KEPT: usize = 1024 * 1024;
 /// writer. A link that falls further behind restarts from the log files.
 pub const FOLLOWED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Maximum spans in a log's history. A replica that missed more failovers needs a full sync.
+/// Maximum number of spans in a log's history. A replica that missed more failovers needs a full sync.
 pub const HISTORY_STRETCHES_MAX: usize = 16;
 
-/// Time the writer batches effects when no caller is waiting, in milliseconds. SIGKILL can lose these writes,
-/// but they were never reported as saved.
+/// How long writes are batched when no caller is waiting, in milliseconds. These writes can be lost on
+/// SIGKILL, but they have not been reported as saved.
 pub const WRITE_DELAY_MS: u64 = 2;
 
 /// Fsync interval under `appendfsync everysec` when no caller is waiting, in milliseconds.
 pub const FSYNC_INTERVAL_MS: u64 = 1_000;
 
-/// TLS handshake timeout, in milliseconds. A responsive client needs about one.
+/// TLS handshake timeout, in milliseconds. A responsive client takes about 1 ms.
 pub const TLS_HANDSHAKE_MS_MAX: u64 = 10_000;
 
 /// Maximum time a connection lingers after a failed TLS handshake so the peer can read the reason, in
@@ -461,7 +477,7 @@ pub const JOURNAL_GROWTH: usize = 4;
 /// Maximum size of one journal write, in bytes. Larger batches are made durable in the logs instead.
 pub const JOURNAL_RECORD_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
-/// Maximum files synced concurrently.
+/// Maximum number of files synced concurrently.
 pub const FSYNC_THREADS_MAX: usize = 4;
 
 const _: () = assert!(
@@ -472,13 +488,14 @@ const _: () = assert!(
     RANGE_PENDING_BYTES_KEPT <= RANGE_PENDING_BYTES_MAX && RECORD_BYTES_TARGET <= RANGE_PENDING_BYTES_MAX
 );
 
-/// Maximum fields, members or elements per value. Records have 32-bit indexes.
+/// Maximum number of fields, members or elements per value. Records have 32-bit indexes.
 pub const COLLECTION_ENTRIES_MAX: usize = u32::MAX as usize - 1;
 
-/// Maximum repeated members in a RANDMEMBER reply. No client needs more, and a node can hold this many.
+/// Maximum number of repeated members in a RANDMEMBER reply. No client needs more, and a node can hold this
+/// many.
 pub const RANDOM_MEMBERS_MAX: usize = 16 * 1024 * 1024;
 
-/// Maximum fields in a packed hash: Redis's `hash-max-listpack-entries`.
+/// Maximum number of fields in a packed hash: Redis's `hash-max-listpack-entries`.
 pub const HASH_PACKED_ENTRIES_MAX: usize = 512;
 
 /// Maximum field or value size in a packed hash, in bytes: Redis's `hash-max-listpack-value`.
@@ -487,16 +504,16 @@ pub const HASH_PACKED_BYTES_MAX: usize = 64;
 /// Maximum size of a multi-element list node, in bytes: Redis's `list-max-listpack-size -2`.
 pub const LIST_NODE_BYTES_MAX: usize = 8 * 1024;
 
-/// Maximum members in a sorted, packed integer set: Redis's `set-max-intset-entries`.
+/// Maximum number of members in a sorted, packed integer set: Redis's `set-max-intset-entries`.
 pub const SET_INTEGERS_MAX: usize = 512;
 
-/// Maximum members in a packed string set: Redis 7.2's `set-max-listpack-entries`.
+/// Maximum number of members in a packed string set: Redis 7.2's `set-max-listpack-entries`.
 pub const SET_PACKED_ENTRIES_MAX: usize = 128;
 
 /// Maximum member size in a packed set, in bytes: Redis 7.2's `set-max-listpack-value`.
 pub const SET_PACKED_BYTES_MAX: usize = 64;
 
-/// Maximum members in a packed sorted set: Redis's `zset-max-listpack-entries`.
+/// Maximum number of members in a packed sorted set: Redis's `zset-max-listpack-entries`.
 pub const SORTED_SET_COMPACT_ENTRIES_MAX: usize = 128;
 
 /// Maximum member size in a packed sorted set, in bytes: Redis's `zset-max-listpack-value`.

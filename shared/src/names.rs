@@ -52,7 +52,7 @@ impl DocumentId {
         &self.0
     }
 
-    /// The slot of all its keys and its channel.
+    /// The hash slot shared by all of the document's keys and its channel.
     pub fn slot(&self) -> Slot {
         Slot::for_key(self.0.as_bytes())
     }

@@ -39,13 +39,13 @@ impl Slot {
         usize::from(self.0)
     }
 
-    /// The partition whose lock guards it, 0 to 255: `slot >> 6`.
+    /// The index of the partition whose lock guards this slot, 0 to 255 (`slot >> 6`).
     #[inline]
     pub fn partition(self) -> usize {
         self.index() / (SLOTS / PARTITIONS)
     }
 
-    /// The range whose directory stores it, 0 to 15.
+    /// The index of the slot range whose directory stores this slot, 0 to 15.
     #[inline]
     pub fn range(self) -> usize {
         self.index() / SLOTS_PER_RANGE
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn hash_tag_is_the_first_braced_part_if_non_empty() {
+    fn hash_tag_extraction_follows_cluster_spec() {
         for (key, tag) in [
             ("{user1000}.following", "user1000"),
             ("foo{}{bar}", "foo{}{bar}"),

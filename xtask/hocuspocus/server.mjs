@@ -1,5 +1,5 @@
-// Hocuspocus with documents stored in SQLite, as its SQLite extension does. That extension compiles its own
-// package, so this uses Node.js's built-in SQLite.
+// Runs Hocuspocus and stores documents in SQLite, like its SQLite extension. That extension depends on a
+// package that must be compiled, so this script uses Node.js's built-in SQLite instead.
 //
 // node server.mjs PORT DATABASE
 

@@ -1,4 +1,4 @@
-//! Child processes that exit with xtask.
+//! Child processes that are terminated when xtask exits.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -93,7 +93,7 @@ impl Service {
         Ok(())
     }
 
-    /// Describes why the process exited, if it has.
+    /// Returns the reason the process exited, or `None` if it is still running.
     pub(crate) fn exit_reason(&mut self) -> Option<String> {
         match self.child.try_wait() {
             Ok(None) => None,

@@ -26,7 +26,7 @@ pub(crate) fn install() -> TaskResult {
     for name in PYTHONS {
         let list = root().join(format!("cluster/tests/programs/python/{name}.txt"));
         let folder = root().join("target/programs").join(name);
-        // The list is copied last, so an interrupted installation is retried.
+        // The package list is copied last, so that an interrupted installation is retried on the next run.
         let installed = folder.join("installed.txt");
         if fs::read(&installed).is_ok_and(|old| fs::read(&list).is_ok_and(|new| old == new)) {
             continue;

@@ -14,7 +14,7 @@
 //! - [`sim`]: simulates an entire cluster, deterministically from a seed.
 //! - [`bench`]: measures speed and size against baselines and goals.
 //! - [`tidy`]: checks rules that neither the compiler nor clippy enforces.
-//! - [`child`]: child processes that exit with xtask.
+//! - [`child`]: child processes that are terminated when xtask exits.
 //! - [`openapi`]: tests the service against its OpenAPI spec.
 //! - [`ecosystem`]: runs Redis ecosystem software against our node.
 //! - [`redis_suite`]: runs the Redis test suite against our node.

@@ -40,7 +40,7 @@ pub(crate) fn test() -> TaskResult {
         command(&server, &["token", "--everything", "--role", "admin", "--secret-file", &secret]).output();
     let token = token.map_err(|error| format!("failed to create a token: {error}"))?.stdout;
     let header = format!("Authorization: Bearer {}", String::from_utf8_lossy(&token).trim());
-    // Most random ids match no document, so the settings list these two.
+    // Most random ids do not match any document, so create the two documents listed in the settings.
     for body in [r#"{"kind":"sheet","id":"shop"}"#, r#"{"kind":"text","id":"plan"}"#] {
         let mut create =
             command("curl", &["--fail", "--silent", "--noproxy", "*", "-H", &header, "--json", body]);

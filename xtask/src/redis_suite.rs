@@ -1,7 +1,7 @@
-//! Runs the Redis 7.0 test suite against our node and redis-server, and counts the passes.
+//! Runs the Redis 7.0 test suite against our node and redis-server, and counts the passing tests.
 //!
-//! The suite comes from Debian's source package. It runs in external mode, which starts no servers and skips
-//! tests that need to. Each unit gets a fresh server, so failures are isolated.
+//! The suite comes from Debian's source package. It runs in external mode, which does not start servers and
+//! skips tests that require starting one. Each unit runs against a fresh server, so failures are isolated.
 
 use std::fs::{self, File};
 use std::net::TcpStream;
@@ -21,8 +21,8 @@ const SOURCES: &str = "deb-src [signed-by=/usr/share/keyrings/debian-archive-key
 /// Suite options: continue after a failure, and skip checks of Redis's internal encodings.
 const OPTIONS: [&str; 3] = ["--durable", "--ignore-encoding", "--ignore-digest"];
 
-/// A test that would hang on our node and abort its unit. It expects a script to track the keys it declares;
-/// we track those it reads, as Valkey does. It counts as failed.
+/// A test that would hang on our node and abort its unit. The test expects a script's declared keys to be
+/// tracked, whereas we track the keys it actually reads, as Valkey does. The test is counted as failed.
 const SKIPPED: [&str; 2] =
     ["--skiptest", "Tracking only occurs for scripts when a command calls a read-only command"];
 
@@ -34,8 +34,8 @@ const TEST_S_MAX: &str = "120";
 
 const START_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Runs the given units, such as `unit/type/list`, or all. Fails if our node exits, but not on test failures,
-/// since some tests cover Redis internals.
+/// Runs the given units, such as `unit/type/list`, or all units by default. Fails if our node exits, but not
+/// on test failures, since some tests cover Redis internals.
 pub(crate) fn test(units: &[String]) -> TaskResult {
     setup::install(&["redis-server", "tcl"])?;
     let folder = root().join("target/redis-suite");

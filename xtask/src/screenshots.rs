@@ -10,7 +10,7 @@ use crate::{build, setup, web};
 /// The Node.js package that contains the script.
 const SCRIPTS: &str = "doc-service/tests/node";
 
-/// Debian packages to show, capture and compress the pictures.
+/// Debian packages needed to display the apps, and to capture and compress the screenshots.
 const PACKAGES: &[&str] = &[
     "chromium-headless-shell",
     "fonts-inter",
@@ -22,7 +22,7 @@ const PACKAGES: &[&str] = &[
     "xvfb",
 ];
 
-/// Installs packages, builds everything, and retakes the named pictures, or all of them.
+/// Installs packages, builds everything, and retakes the named screenshots, or all of them by default.
 pub(crate) fn take(names: &[String]) -> TaskResult {
     setup::packages(setup::Purpose::Run)?;
     setup::install(PACKAGES)?;

@@ -13,7 +13,7 @@ use crate::web;
 pub(crate) enum Purpose {
     /// Building and running.
     Run,
-    /// Running all tests as well.
+    /// Building, running, and executing all tests.
     Test,
 }
 
@@ -101,7 +101,8 @@ pub(crate) fn packages(purpose: Purpose) -> TaskResult {
     if purpose == Purpose::Test {
         wanted.extend(TEST_PACKAGES);
     }
-    // These build the web app. A Node.js newer than Debian's is kept.
+    // Node.js and npm are needed to build the web app. An installed Node.js that is newer than Debian's is
+    // left in place.
     for (program, package) in [("node", "nodejs"), ("npm", "npm")] {
         if !on_path(program) {
             wanted.push(package);

@@ -24,12 +24,13 @@ const PLANT_SEEDS: u64 = 200;
 const META_SEEDS: &str = "2";
 /// Default duration of the real-process test, in minutes.
 const PROCESS_MINUTES: u64 = 2;
-/// How long a replica then stays down under load, in seconds.
+/// How long a replica stays down under load in the real-process test, in seconds.
 const PROCESS_AWAY_SECONDS: &str = "60";
 /// Number of failed seeds whose results are printed.
 const TOLD_MAX: usize = 5;
 
-/// Runs the simulation for `cargo xtask test`: the first seeds, and some of them twice.
+/// Runs the simulation for `cargo xtask test`. It uses the lowest-numbered seeds, and runs some of them
+/// twice.
 pub(crate) fn test(deep: bool) -> TaskResult {
     let seeds = if deep { DEEP_SEEDS } else { SEEDS };
     sim(&["--seeds".to_owned(), seeds.to_string()])?;
@@ -98,7 +99,7 @@ fn processes(words: &[String]) -> TaskResult {
     run_to_completion(cargo)
 }
 
-/// Runs seeds against each injected bug, or the named ones, until a seed fails. Produces the table in
+/// For each injected bug (or only the named ones), runs seeds until one fails. Produces the table in
 /// sim/README.md.
 fn run_injected_bugs(names: &[String]) -> TaskResult {
     let program = build()?;

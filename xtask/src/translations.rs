@@ -53,8 +53,8 @@ const CONTROLS: &str = "shared/ui/controls.tsv";
 
 const SHORTCUTS: &str = "desktop-client/src/ui/shortcuts.ui";
 
-/// Desktop files translated at packaging time: the msgfmt format option, the file, and its directory in
-/// `/usr/share`.
+/// Desktop files that are translated at packaging time. Each entry has the msgfmt format option, the file,
+/// and its directory in `/usr/share`.
 const DATA: [(&str, &str, &str); 2] = [
     ("--desktop", "desktop-client/data/org.rustidocs.RustiDocs.desktop", "applications"),
     ("--xml", "desktop-client/data/org.rustidocs.RustiDocs.metainfo.xml", "metainfo"),
@@ -111,7 +111,7 @@ pub(crate) fn install(share: &Path) -> TaskResult {
     compile(share)
 }
 
-/// Each language with its catalog.
+/// Returns each language and its catalog.
 fn catalogs() -> Result<Vec<(String, PathBuf)>, String> {
     let folder = root().join(PO);
     let catalog = |language: &str| (language.to_owned(), folder.join(format!("{language}.po")));
@@ -151,7 +151,7 @@ fn template() -> Result<PathBuf, String> {
     run_to_completion(all).map(|()| template)
 }
 
-/// Finds the messages in Rust or TypeScript code, each with its plural, escaped as in a catalog.
+/// Extracts the messages and their plural forms from Rust or TypeScript code, escaped for use in a catalog.
 fn extract_messages(code: &str) -> Vec<(String, Option<String>)> {
     let product = code.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let lines: Vec<&str> = product.lines().filter(|line| !line.trim_start().starts_with("//")).collect();

@@ -24,10 +24,11 @@ const INPUTS: [&str; 8] = [
     "../../shared/ui",
 ];
 
-/// Records the time of the last build. Git ignores it together with the packages.
+/// A stamp file that records the time of the last build. It is in `node_modules`, so Git ignores it.
 const STAMP: &str = "node_modules/.built";
 
-/// Builds the web app if anything has changed. Without npm, the service is built without it.
+/// Builds the web app if anything has changed. If npm is not installed, the service is built without the web
+/// app.
 pub(crate) fn build() -> TaskResult {
     if !setup::on_path("npm") || !setup::on_path("node") {
         println!("xtask: npm not found, skipping the web app; install Node.js and npm to build it");

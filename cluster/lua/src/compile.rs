@@ -40,7 +40,7 @@ pub(crate) fn compile(state: &mut State, source: &[u8], name: &str, globals: Lua
 struct NestingLevel {
     /// Operators, calls and index operations in the current expression.
     chain: usize,
-    /// Depth of its deepest subexpression.
+    /// Depth of the deepest subexpression of the current expression.
     inner: usize,
     /// Depth of the deepest completed expression.
     deepest: usize,
@@ -95,12 +95,13 @@ fn check_depth(source: &[u8], name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Replaces each `..` of more than [`JOINED_MAX`] values with a jump to several shorter ones.
+/// Replaces each concatenation (`..`) of more than [`JOINED_MAX`] values with a jump to a sequence of shorter
+/// concatenations.
 fn split_concats(proto: &mut Proto) -> Result<()> {
     proto.protos.iter_mut().try_for_each(|inner| split_concats(ProtoRef::make_mut(inner)))?;
     let mut is_data = false;
     for at in 0..proto.code.len() {
-        // The word after a long table constructor's SETLIST is a number.
+        // In a long table constructor, the word after SETLIST is an operand rather than an instruction.
         if std::mem::take(&mut is_data) {
             continue;
         }

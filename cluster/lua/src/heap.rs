@@ -9,13 +9,13 @@ use rilua::vm::callinfo::CallInfo;
 use crate::scope;
 use crate::values::{Result, State, Val, fail};
 
-/// Maximum heap size per interpreter, in bytes. Each worker has one.
+/// Maximum heap size per interpreter, in bytes. Each worker has its own interpreter.
 pub(crate) const HEAP_BYTES_MAX: usize = 256 << 20;
 
 /// Maximum number of values on a script or coroutine stack.
 const STACK_VALUES_MAX: usize = 200_000;
 
-/// Minimum garbage that triggers a collection, in bytes.
+/// Minimum amount of garbage needed to trigger a collection, in bytes.
 pub(crate) const GARBAGE_BYTES_MIN: usize = 256 << 10;
 
 /// Heap size at which an interpreter is no longer reused, in bytes.

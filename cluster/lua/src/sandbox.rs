@@ -9,7 +9,7 @@ const REAL: Val = Val::LightUserdata(1);
 
 /// Returns a proxy for a table.
 pub(crate) fn read_only(state: &mut State, real: LuaTable) -> Result<LuaTable> {
-    // `getmetatable` returns this, a proxy for its own read-only metatable.
+    // `getmetatable` returns `shown`, an empty read-only proxy that also appears as its own metatable.
     let (shown, nothing) = (state.table(0), state.table(0));
     let proxy = state.table(0);
     for (proxy, real) in [(shown, nothing), (proxy, real)] {

@@ -12,7 +12,7 @@ use crate::values::{Result, State, Val, Values, fail};
 /// recursion that has its own small limit.
 const NATIVE_STACK_BYTES_MAX: usize = 1 << 20;
 
-/// Number of values Rust code visits between host checks.
+/// Number of values that Rust code can traverse before polling the host again.
 const VISITS_PER_CHECK: u32 = 256;
 
 /// A command issued by a script.
@@ -36,7 +36,8 @@ pub trait ScriptHost {
     ///
     /// # Errors
     ///
-    /// The reason to abort the script, starting with an error code. All later calls must also return it.
+    /// Returns the reason for aborting the script, prefixed with an error code. All subsequent calls must
+    /// return the same error.
     fn check(&mut self) -> std::result::Result<(), String>;
 }
 
@@ -44,7 +45,7 @@ pub trait ScriptHost {
 #[derive(Clone, Copy)]
 pub struct Function {
     pub(crate) value: Val,
-    /// True if it takes its arguments from `KEYS` and `ARGV`.
+    /// True if the code takes its arguments from `KEYS` and `ARGV`.
     pub(crate) is_script: bool,
 }
 
@@ -76,7 +77,7 @@ pub(crate) struct JsonSettings {
     pub(crate) decode_depth: usize,
     /// Whether NaN and infinities are rejected (`off`), written as is (`on`), or written as `null`.
     pub(crate) invalid_numbers: &'static str,
-    /// Does not affect results, as in CJSON. We never keep a buffer.
+    /// As in CJSON, this setting does not affect results. This implementation never retains a buffer.
     pub(crate) keep_buffer: &'static str,
 }
 

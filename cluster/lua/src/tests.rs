@@ -83,7 +83,7 @@ fn memory_limit_excludes_garbage() {
 }
 
 #[test]
-fn values_survive_many_collections() {
+fn values_survive_repeated_garbage_collection() {
     let source = "local t = {} for i = 1, 30000 do table.insert(t, {redis.call('echo', 'n' .. i)}) end
         for i = 1, 30000 do if t[i][1] ~= 'n' .. i then return i end end return 0";
     assert_eq!(run(source), ":0 ");
@@ -146,7 +146,7 @@ fn only_allowlisted_globals_exist() {
 }
 
 #[test]
-fn arbitrary_arguments_yield_reply_or_error() {
+fn arbitrary_arguments_never_panic() {
     let seed = rustidocs_runtime::rng::random_u64();
     println!("seed {seed}");
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(seed);

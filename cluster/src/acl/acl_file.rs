@@ -26,8 +26,8 @@ pub fn words(line: &[u8]) -> impl Iterator<Item = &[u8]> {
 ///
 /// # Errors
 ///
-/// The name is missing, a rule is invalid, or the user already exists. The message says which, and never
-/// contains a password.
+/// The name is missing, a rule is invalid, or the user already exists. The error message gives the cause and
+/// never contains a password.
 pub fn add(table: &mut UserTable, words: &[&[u8]], grammar: RuleContext<'_>) -> Result<(), String> {
     let [name, rules @ ..] = words else { return Err("the user has no name".into()) };
     let shown = String::from_utf8_lossy(name);
@@ -48,7 +48,7 @@ pub fn add(table: &mut UserTable, words: &[&[u8]], grammar: RuleContext<'_>) -> 
 ///
 /// # Errors
 ///
-/// The file cannot be read, or a line is invalid. The message identifies it.
+/// The file cannot be read, or a line is invalid. The error message identifies the file or line.
 pub fn read(path: &Path, grammar: RuleContext<'_>) -> Result<UserTable, String> {
     let file = path.display();
     let text =
@@ -65,7 +65,7 @@ pub fn read(path: &Path, grammar: RuleContext<'_>) -> Result<UserTable, String> 
     Ok(table)
 }
 
-/// Atomically replaces the file with these users. It is readable only by its owner.
+/// Writes the given users to the file, replacing it atomically. Only the file's owner can read it.
 ///
 /// # Errors
 ///

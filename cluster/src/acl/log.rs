@@ -67,7 +67,7 @@ pub struct AclLogEntry {
     pub first_ms: u64,
     /// Last occurrence, in Unix milliseconds.
     pub last_ms: u64,
-    /// The last client, as in `CLIENT INFO`.
+    /// The most recently denied client, in `CLIENT INFO` format.
     pub client: String,
 }
 

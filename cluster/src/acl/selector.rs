@@ -139,7 +139,8 @@ impl Selector {
                 () => self.first_arguments.push(allowed),
             }
         }
-        // Drop redundant rules: those this one overrides, and those that repeat the base.
+        // Drop redundant rules: any that the new rule overrides, and any that are implied by the initial
+        // `+@all` or `-@all`.
         let is_overridden =
             |old: &[u8]| old.strip_prefix(name).is_some_and(|rest| matches!(rest, [] | [b'|', ..]));
         self.command_rules.retain(|(_, old)| !is_overridden(old));
@@ -162,8 +163,8 @@ impl Selector {
         self.keys.iter().any(|(pattern, allowed)| allowed.includes(access) && glob::matches(pattern, key))
     }
 
-    /// Returns true if this access is guaranteed for every key matching `pattern`: the selector has either
-    /// the same pattern, or `prefix*` with a literal prefix that the pattern shares.
+    /// Returns true if this access is allowed for every key that matches `pattern`. The selector must contain
+    /// either the same pattern or `prefix*`, where `prefix` is a literal prefix of `pattern`.
     pub fn allows_pattern(&self, pattern: &[u8], access: Access) -> bool {
         let covers = |own: &[u8]| {
             let prefix =
@@ -178,7 +179,8 @@ impl Selector {
         self.keys.iter().any(|(pattern, allowed)| pattern == b"*" && allowed.includes(access))
     }
 
-    /// Returns true if the channel is allowed. A PSUBSCRIBE pattern must equal one of the selector's.
+    /// Returns true if the channel is allowed. A PSUBSCRIBE pattern must be identical to one of the
+    /// selector's channel patterns.
     pub fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
         let allows = |own: &Vec<u8>| if is_pattern { own == name } else { glob::matches(own, name) };
         self.has_all_channels() || self.channels.iter().any(allows)

@@ -29,7 +29,7 @@ pub fn hex(bytes: &[u8]) -> Vec<u8> {
 /// Context needed to interpret a rule.
 #[derive(Clone, Copy)]
 pub struct RuleContext<'c> {
-    /// The commands.
+    /// The command catalog.
     pub catalog: &'c Catalog,
     /// True if new selectors allow all channels (`acl-pubsub-default allchannels`).
     pub all_channels: bool,
@@ -42,7 +42,7 @@ pub struct AclUser {
     is_on: bool,
     /// Password hashes. `None` accepts any password (`nopass`).
     passwords: Option<Vec<Vec<u8>>>,
-    /// The root selector (rules outside parentheses), then the others.
+    /// The root selector (rules outside parentheses), followed by any additional selectors.
     selectors: Vec<Selector>,
 }
 
@@ -103,7 +103,7 @@ impl AclUser {
                 for rule in
                     rule[1..rule.len() - 1].split(|byte| *byte == b' ').filter(|rule| !rule.is_empty())
                 {
-                    // In a file, such a rule would close its selector.
+                    // In an ACL file, a rule ending in `)` would be parsed as the end of the selector.
                     if rule.ends_with(b")") {
                         return Err(RuleErrorKind::Syntax);
                     }
@@ -161,8 +161,8 @@ impl AclUser {
         self.is_on && self.passwords.as_ref().is_none_or(|known| known.contains(&hash(password)))
     }
 
-    /// Returns the root selector (rules outside parentheses), then the others. A single selector must allow
-    /// the entire request.
+    /// Returns the root selector (rules outside parentheses), followed by any additional selectors. A single
+    /// selector must allow the entire request.
     pub fn selectors(&self) -> &[Selector] {
         &self.selectors
     }

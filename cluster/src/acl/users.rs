@@ -1,4 +1,4 @@
-//! A node's users: those from its configuration, overlaid with the changes stored by its shard.
+//! A node's ACL users: the configured users, with the shard's stored changes applied on top.
 //!
 //! Changes are stored in the [`Global::Users`] global, as lines of text:
 //!
@@ -38,7 +38,7 @@ struct State {
     /// All users at `version`.
     table: Arc<UserTable>,
     version: u64,
-    /// Stored users keyed by line, so that a change only reparses its own line.
+    /// Parsed users, cached by their stored line so that only changed lines are reparsed.
     parsed: BTreeMap<Vec<u8>, Arc<AclUser>>,
 }
 
@@ -112,7 +112,7 @@ impl Users {
         self.configurations.load(Ordering::Acquire) + globals.version(Global::Users)
     }
 
-    /// Returns all users, at least as recent as any version read earlier.
+    /// Returns all users. The result is at least as recent as any previously read version.
     pub fn all(&self, globals: &Globals) -> Arc<UserTable> {
         let mut state = self.state.lock();
         let version = self.version(globals);
@@ -165,7 +165,8 @@ impl Users {
         state.table = Arc::new(table);
     }
 
-    /// Parses a line written by a node. A newer node may refer to a command that this one lacks.
+    /// Parses a stored user line. A line written by a newer version may refer to a command that this node
+    /// does not support.
     fn parse(&self, line: &[u8]) -> Arc<AclUser> {
         let (name, rules) =
             (parse_username(line).unwrap_or_default(), words(line).skip(2).collect::<Vec<_>>());
@@ -188,8 +189,8 @@ impl Users {
         new
     }
 
-    /// Returns the stored changes with a user removed. Leaves a tombstone only if a configuration could bring
-    /// the user back.
+    /// Returns the stored changes with a user removed. Leaves a tombstone only if the user could otherwise be
+    /// recreated from a configuration.
     pub fn stored_without(&self, stored: &[u8], name: &[u8], config: &Config) -> Vec<u8> {
         let mut new = without_user(stored, name);
         if config.aclfile.is_some() || self.is_configured(name) {

@@ -31,7 +31,7 @@ use crate::topology::describe::WallClock;
 use crate::topology::nodes_conf::file::{self, NodesConf};
 use crate::topology::nodes_conf::render;
 use crate::topology::view::ClusterView;
-use crate::topology::{Address, Moment, RunId, Topology};
+use crate::topology::{Address, MonotonicTime, RunId, Topology};
 
 /// Delay before retrying a failed `nodes.conf` write, in milliseconds.
 const SAVE_RETRY_MS: u64 = 1_000;
@@ -39,10 +39,10 @@ const SAVE_RETRY_MS: u64 = 1_000;
 /// Maximum delay before journaled changes reach `nodes.conf`, in milliseconds. Operators read this file.
 const CHECKPOINT_MS: u64 = 1_000;
 
-/// Tick interval while something is waiting on the log state, in milliseconds.
+/// Shorter tick interval used while waiting for the log state to change, in milliseconds.
 const HURRIED_TICK_MS: u64 = 5;
 
-/// The engine's part of the configuration.
+/// Extracts the engine settings from the configuration.
 fn settings(config: &Config) -> EngineSettings {
     EngineSettings {
         node_timeout_ms: config.cluster_node_timeout_ms,
@@ -95,9 +95,10 @@ pub struct Bus {
     pubsub: Arc<PubSub>,
     /// The node, once it is attached.
     host: OnceLock<Weak<dyn BusHost>>,
-    /// Self-reference for its tasks.
+    /// Weak reference to this bus, passed to the tasks it spawns.
     me: Weak<Bus>,
-    /// Held while the node runs. Two processes with the same node ID would keep displacing each other.
+    /// File lock held while the node is running. Without it, two processes with the same node ID would keep
+    /// replacing each other in the cluster.
     _lock: File,
     /// The bound ports, advertised to peers unless announced ports are configured.
     ports: Ports,
@@ -118,17 +119,17 @@ pub struct Bus {
     dial_wanted: Notify,
 }
 
-/// The engine and the state its effects need, guarded by one lock.
+/// The engine and the state needed to apply each [`Effect`], guarded by a single lock.
 struct EngineState {
     engine: Engine,
     rng: Rng,
     nodes_conf: NodesConf,
     /// When to rewrite `nodes.conf`, if its journal has changes.
-    next_checkpoint: Moment,
+    next_checkpoint: MonotonicTime,
     /// Set while `nodes.conf` cannot be written. The node stops sending and serving.
     unsaved: Option<SaveFailure>,
-    /// When to next prune interests that have no subscribers.
-    next_sweep: Moment,
+    /// When to next remove entries with no subscribers from the pub/sub interest set.
+    next_sweep: MonotonicTime,
     /// Deduplicated effects, queued until the node is attached. Peer messages can arrive while a long log is
     /// still being opened.
     waiting: Vec<Effect>,
@@ -136,7 +137,7 @@ struct EngineState {
 
 struct SaveFailure {
     why: String,
-    retry_at: Moment,
+    retry_at: MonotonicTime,
 }
 
 impl Bus {
@@ -167,17 +168,17 @@ impl Bus {
         let my_id = topology.my_id();
         let mut rng = Rng::from_system();
         let run = RunId(rng.next_u64());
-        let mut engine = Engine::new(topology, settings(config), run, Moment::default());
-        let effects = engine.effects(Moment::default());
+        let mut engine = Engine::new(topology, settings(config), run, MonotonicTime::default());
+        let effects = engine.effects(MonotonicTime::default());
         let bus = Arc::new_cyclic(|me| Bus {
             me: Weak::clone(me),
             state: Mutex::new(EngineState {
                 engine,
                 rng,
                 nodes_conf: NodesConf::new(path.clone()),
-                next_checkpoint: Moment::default(),
+                next_checkpoint: MonotonicTime::default(),
                 unsaved: None,
-                next_sweep: Moment::default(),
+                next_sweep: MonotonicTime::default(),
                 waiting: Vec::new(),
             }),
             view,
@@ -203,8 +204,8 @@ impl Bus {
         }
     }
 
-    /// Attaches the node once its log is open. From then on, the engine sees the log state and the node
-    /// applies its effects. `is_primary` is true for a primary.
+    /// Attaches the node once its log is open. From then on, the engine has access to the log state, and each
+    /// [`Effect`] is applied to the node. `is_primary` is true if the node is a primary.
     pub fn attach<H: BusHost + 'static>(&self, host: &Arc<H>, is_primary: bool) {
         let log = host.log_status();
         let host: Arc<dyn BusHost> = Arc::<H>::clone(host);
@@ -292,7 +293,7 @@ impl Bus {
         self.read(|engine| engine.topology().my_primary().and_then(|member| member.address))
     }
 
-    /// Records that the log now belongs to a primary.
+    /// Records that the node's log has been switched to the primary role.
     pub fn mark_promoted(&self) {
         if let Err(why) = self.execute(|engine, _, _| engine.mark_promoted()) {
             tracing::error!(why, "cannot write nodes.conf");
@@ -314,7 +315,10 @@ impl Bus {
     /// # Errors
     /// `nodes.conf` could not be written. The command remains in effect, but is not announced to other nodes
     /// until it is saved.
-    pub fn execute<T>(&self, order: impl FnOnce(&mut Engine, Moment, &mut Rng) -> T) -> Result<T, String> {
+    pub fn execute<T>(
+        &self,
+        order: impl FnOnce(&mut Engine, MonotonicTime, &mut Rng) -> T,
+    ) -> Result<T, String> {
         let state = &mut *self.state.lock();
         let now = self.now();
         let answer = order(&mut state.engine, now, &mut state.rng);
@@ -330,7 +334,7 @@ impl Bus {
         }
     }
 
-    /// Rewrites `nodes.conf` itself, for `CLUSTER SAVECONFIG` and at shutdown.
+    /// Rewrites `nodes.conf` in full, for `CLUSTER SAVECONFIG` and at shutdown.
     ///
     /// # Errors
     /// The file could not be written.
@@ -350,8 +354,8 @@ impl Bus {
         let effects = state.engine.handle(event, self.now(), &mut state.rng);
         self.apply_effects(state, effects);
         if connected {
-            // This may be a previously suspected peer. From now on, published messages are queued for its
-            // link.
+            // The peer may have been suspected of failing until now. Resume queuing published messages for
+            // it.
             self.update_message_links(&state.engine);
         }
     }
@@ -364,7 +368,8 @@ impl Bus {
         self.messages.publish(self.my_id(), channel, payload, &self.counters)
     }
 
-    /// This node's interest version, if a publishing peer has not acknowledged it yet.
+    /// The version of this node's subscription interest set, if any publishing peer has yet to acknowledge
+    /// it.
     pub fn unconfirmed_interest(&self) -> Option<u64> {
         let version = self.pubsub.interest.last_added();
         (!self.messages.incoming.all_acked(version)).then_some(version)
@@ -397,7 +402,7 @@ impl Bus {
     }
 
     /// The current time on the engine's clock.
-    pub fn now(&self) -> Moment {
+    pub fn now(&self) -> MonotonicTime {
         self.view.now()
     }
 
@@ -426,7 +431,7 @@ impl Bus {
         self.dial_wanted.notified().await;
     }
 
-    /// Takes the links that must be opened now.
+    /// Takes the pending requests to open links.
     pub(super) fn take_dials(&self) -> Vec<(Arc<GossipLink>, SocketAddr)> {
         std::mem::take(&mut *self.dials.lock())
     }
@@ -493,9 +498,9 @@ impl Bus {
         }
     }
 
-    /// Saves the engine state using `way`. On failure, the node stops sending and serving, because everything
-    /// it announces or does must be durable. A retry writes new files from scratch, so it does not depend on
-    /// the state of the old ones.
+    /// Saves the engine state using `way`. On failure, the node stops sending packets and serving clients,
+    /// because its state must be durable before it is announced or acted on. A retry writes new files from
+    /// scratch, so it does not depend on the state of the old files.
     fn try_save(&self, state: &mut EngineState, way: fn(&mut NodesConf, &str) -> io::Result<()>) {
         let text = render(state.engine.topology(), self.clock);
         let saved = way(&mut state.nodes_conf, &text);

@@ -12,11 +12,11 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use super::bus::Bus;
 use super::links::GossipLink;
 use super::messages::incoming;
-use super::packet::{self, BadPacket, PacketKind};
+use super::packet::{self, PacketError, PacketKind};
 
 /// Bytes per read.
 pub(super) const READ_BYTES: usize = 64 * 1024;
-/// Small packets are coalesced up to this many bytes, so that one system call sends many.
+/// Small packets are coalesced up to this many bytes, so that they can be sent in a single system call.
 const WRITE_BYTES: usize = 64 * 1024;
 /// Idle time before a link is closed, in node timeouts. Peers ping twice per timeout.
 pub(super) const IDLE_TIMEOUTS: u32 = 8;
@@ -39,7 +39,7 @@ pub(super) enum LinkCloseReason {
     #[error(transparent)]
     Io(#[from] std::io::Error),
     #[error(transparent)]
-    Packet(#[from] BadPacket),
+    Packet(#[from] PacketError),
 }
 
 /// Serves an incoming link until it closes. The first packet determines the link type.
@@ -155,7 +155,7 @@ async fn write(bus: &Arc<Bus>, link: &GossipLink, mut writer: WriteHalf<'_>) -> 
 #[derive(Default)]
 pub(super) struct WriteBuffer(Vec<u8>);
 
-/// Writes packets. Fails if the peer accepts none within the timeout.
+/// Writes packets. Fails if the write makes no progress within the timeout.
 pub(super) async fn write_timeout(
     writer: &mut WriteHalf<'_>,
     packets: &mut Vec<Bytes>,

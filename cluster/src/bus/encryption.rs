@@ -1,8 +1,8 @@
 //! Encryption for node-to-node links.
 //!
-//! Links are encrypted when both nodes have certificates, and `tls-cluster yes` rejects all others. This lets
-//! a live cluster switch to TLS one node at a time: first give every node a certificate, then have every node
-//! reject plaintext links.
+//! Links are encrypted when both nodes have certificates, and `tls-cluster yes` rejects unencrypted links.
+//! This lets a live cluster switch to TLS one node at a time: first give every node a certificate, then have
+//! every node reject plaintext links.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -23,12 +23,13 @@ pub(super) struct Encryption {
     tls: Arc<Tls>,
     /// True if plaintext links are rejected (`tls-cluster`).
     is_required: bool,
-    /// Permits for incoming handshakes. Separate from outgoing ones, or two busy nodes could deadlock.
+    /// Permits for incoming handshakes. If these were shared with outgoing handshakes, two busy nodes could
+    /// deadlock.
     incoming: Semaphore,
     /// Permits for outgoing handshakes.
     outgoing: Semaphore,
-    /// Peers that reject our certificate and so get plaintext links. The certificate may be meant only for
-    /// clients.
+    /// Peers that rejected our certificate, which may be intended only for client connections. Links to these
+    /// peers fall back to plaintext.
     refusing: Mutex<BTreeSet<SocketAddr>>,
 }
 

@@ -12,7 +12,8 @@ pub trait BusHost: Send + Sync {
     /// The node's log status.
     fn log_status(&self) -> LogStatus;
 
-    /// Applies an effect to the node. The caller holds the engine lock; `topology` is the engine's.
+    /// Applies an [`Effect`] to the node. The caller holds the engine lock and passes the engine's current
+    /// `topology`.
     fn apply(self: Arc<Self>, effect: Effect, topology: &Topology);
 
     /// Spawns a task on one of the node's workers.

@@ -13,7 +13,7 @@ use shared::node_id::NodeId;
 use super::bus::Bus;
 use crate::topology::{Address, Hostname};
 
-/// Interval between rounds.
+/// Interval between rounds of hostname lookups.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// Timeout for resolving a name and connecting.

@@ -23,7 +23,7 @@ pub struct GossipLink {
     pub queue: SendQueue,
     /// True if open. An outgoing link must connect first.
     open: AtomicBool,
-    /// The peer of an incoming link: the first member to send on it.
+    /// The peer of an incoming link, identified as the first cluster member to send a packet on it.
     peer: OnceLock<NodeId>,
 }
 

@@ -32,5 +32,5 @@ mod wire;
 
 pub use bus::{Bus, StartError};
 pub use host::BusHost;
-pub use packet::{BadPacket, Packet};
+pub use packet::{Packet, PacketError};
 pub use ports::{Ports, port};

@@ -23,7 +23,7 @@ use super::wire::{
     PacketReader, put_address, put_epoch, put_hostname, put_in_sync, put_known_shards, put_shard, put_terms,
 };
 use crate::engine::{
-    Claim, ClaimRequest, Heartbeat, InSyncAck, Message, Rumor, RumoredHealth, TransferQuery, Vote,
+    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, Message, TransferQuery, Vote,
     VoteRequest,
 };
 use crate::topology::{Address, RunId, TransferId};
@@ -48,13 +48,13 @@ pub enum PacketKind {
     Meet = 3,
     /// Reports that a node has failed.
     Fail = 4,
-    /// Reply to a stale claim.
+    /// Reply to a node that advertised stale slot ownership.
     Update = 5,
     /// A published message for subscribers.
     Publish = 6,
     /// A new in-sync set.
     InSync = 7,
-    /// Confirms that the set is recorded.
+    /// Confirms that the in-sync set has been recorded.
     Recorded = 8,
     /// Requests a vote.
     VoteRequest = 9,
@@ -62,9 +62,9 @@ pub enum PacketKind {
     Vote = 10,
     /// Requests a handover from the primary.
     Handover = 11,
-    /// Confirms that the primary has resigned.
+    /// Confirms that the primary has stepped down.
     Resigned = 12,
-    /// Queries the outcome of a transfer.
+    /// Queries the outcome of a slot transfer.
     TransferQuery = 13,
     /// Reports that the slots were never taken over.
     TransferRefused = 14,
@@ -72,7 +72,7 @@ pub enum PacketKind {
     Publisher = 15,
     /// The sender's full interest set.
     Interest = 16,
-    /// Changes to the sender's interests.
+    /// An incremental update to the sender's subscription interest set.
     InterestChanges = 17,
     /// Acknowledges an interest update.
     InterestHeard = 18,
@@ -141,7 +141,7 @@ impl PacketKind {
         PacketKind::ALL.into_iter().find(|&kind| kind as u16 == number)
     }
 
-    /// The kind for an engine message.
+    /// Returns the packet kind for an engine message.
     pub fn of(message: &Message) -> PacketKind {
         match message {
             Message::Ping(_) => PacketKind::Ping,
@@ -167,7 +167,7 @@ impl PacketKind {
 /// One gossip message with its sender.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Packet {
-    /// The node that claims to have sent it.
+    /// The sender's self-reported node ID.
     pub sender: NodeId,
     /// The payload.
     pub message: Message,
@@ -178,7 +178,7 @@ pub struct Packet {
 pub struct PacketFrame<'p> {
     /// The packet kind.
     pub kind: PacketKind,
-    /// The node that claims to have sent it.
+    /// The sender's self-reported node ID.
     pub sender: NodeId,
     pub(super) body: &'p [u8],
 }
@@ -197,7 +197,7 @@ impl PacketFrame<'_> {
 
 /// A packet decoding error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum BadPacket {
+pub enum PacketError {
     /// Wrong magic bytes.
     #[error("not a cluster bus packet")]
     Magic,
@@ -234,7 +234,7 @@ pub enum BadPacket {
 ///
 /// # Errors
 /// The input cannot form a valid packet. Detected after the first 16 bytes.
-pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, BadPacket> {
+pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, PacketError> {
     let Some(frame) = frame(buffer)? else { return Ok(None) };
     let (packet, length) = (decode(frame)?, frame.len());
     buffer.advance(length);
@@ -245,7 +245,7 @@ pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, BadPacket> {
 ///
 /// # Errors
 /// The input cannot form a valid packet. Detected after the first 16 bytes.
-pub fn frame(bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, BadPacket> {
+pub fn frame(bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, PacketError> {
     frame_with_limit(GOSSIP_PACKET_BYTES_MAX, bytes)
 }
 
@@ -253,33 +253,36 @@ pub fn frame(bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, BadPacket> {
 ///
 /// # Errors
 /// Same as [`frame`].
-pub(super) fn frame_with_limit(bytes_max: usize, bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, BadPacket> {
+pub(super) fn frame_with_limit(
+    bytes_max: usize,
+    bytes: &[u8],
+) -> Result<Option<PacketFrame<'_>>, PacketError> {
     let Some(head) = bytes.first_chunk::<HEAD_BYTES>() else { return Ok(None) };
     let (kind, length) = check_header(head, bytes_max)?;
     let Some(packet) = bytes.get(..length) else { return Ok(None) };
     let told = u32::from_be_bytes([packet[12], packet[13], packet[14], packet[15]]);
     if crc(packet) != told {
-        return Err(BadPacket::Crc);
+        return Err(PacketError::Crc);
     }
     let (sender, body) =
-        packet[HEAD_BYTES..].split_first_chunk::<{ NodeId::BYTES }>().ok_or(BadPacket::Short)?;
+        packet[HEAD_BYTES..].split_first_chunk::<{ NodeId::BYTES }>().ok_or(PacketError::Short)?;
     Ok(Some(PacketFrame { kind, sender: NodeId::from_bytes(*sender), body }))
 }
 
-fn check_header(head: &[u8; HEAD_BYTES], bytes_max: usize) -> Result<(PacketKind, usize), BadPacket> {
+fn check_header(head: &[u8; HEAD_BYTES], bytes_max: usize) -> Result<(PacketKind, usize), PacketError> {
     if head[..4] != MAGIC {
-        return Err(BadPacket::Magic);
+        return Err(PacketError::Magic);
     }
     let version = u16::from_be_bytes([head[4], head[5]]);
     if version != VERSION {
-        return Err(BadPacket::Version(version));
+        return Err(PacketError::Version(version));
     }
     let kind = u16::from_be_bytes([head[6], head[7]]);
-    let kind = PacketKind::from_number(kind).ok_or(BadPacket::Kind(kind))?;
+    let kind = PacketKind::from_number(kind).ok_or(PacketError::Kind(kind))?;
     let told = u32::from_be_bytes([head[8], head[9], head[10], head[11]]);
     match usize::try_from(told) {
         Ok(length) if (PACKET_BYTES_MIN..=bytes_max).contains(&length) => Ok((kind, length)),
-        _ => Err(BadPacket::Length(told)),
+        _ => Err(PacketError::Length(told)),
     }
 }
 
@@ -290,7 +293,7 @@ fn crc(packet: &[u8]) -> u32 {
     crc.finalize()
 }
 
-fn decode(frame: PacketFrame<'_>) -> Result<Packet, BadPacket> {
+fn decode(frame: PacketFrame<'_>) -> Result<Packet, PacketError> {
     let PacketFrame { kind, sender, body } = frame;
     let mut reader = PacketReader::new(body);
     let message = match kind {
@@ -345,14 +348,14 @@ fn decode(frame: PacketFrame<'_>) -> Result<Packet, BadPacket> {
         | PacketKind::Interest
         | PacketKind::InterestChanges
         | PacketKind::InterestHeard => {
-            return Err(BadPacket::Link(kind));
+            return Err(PacketError::Link(kind));
         }
     };
     reader.finish()?;
     Ok(Packet { sender, message })
 }
 
-fn decode_heartbeat(reader: &mut PacketReader<'_>) -> Result<Heartbeat, BadPacket> {
+fn decode_heartbeat(reader: &mut PacketReader<'_>) -> Result<Heartbeat, PacketError> {
     Ok(Heartbeat {
         current_epoch: reader.epoch()?,
         config_epoch: reader.epoch()?,
@@ -377,27 +380,27 @@ fn decode_heartbeat(reader: &mut PacketReader<'_>) -> Result<Heartbeat, BadPacke
     })
 }
 
-fn decode_own_address(reader: &mut PacketReader<'_>) -> Result<Address, BadPacket> {
+fn decode_own_address(reader: &mut PacketReader<'_>) -> Result<Address, PacketError> {
     let address = reader.address()?;
     if address.port.max(address.tls_port) == 0 || address.bus_port == 0 {
-        return Err(BadPacket::Value("a sender without a port"));
+        return Err(PacketError::Value("a sender without a port"));
     }
     Ok(address)
 }
 
-fn decode_rumors(reader: &mut PacketReader<'_>) -> Result<Vec<Rumor>, BadPacket> {
+fn decode_rumors(reader: &mut PacketReader<'_>) -> Result<Vec<GossipEntry>, PacketError> {
     let count = reader.count()?;
     let mut rumors = Vec::with_capacity(count);
     for _ in 0..count {
         let node = reader.node_id()?;
         let address = if reader.flag()? { Some(reader.address()?) } else { None };
         let health = match reader.u8()? {
-            0 => RumoredHealth::Reachable,
-            1 => RumoredHealth::Suspected,
-            2 => RumoredHealth::Failed,
-            _ => return Err(BadPacket::Value("an unknown health state")),
+            0 => GossipedHealth::Reachable,
+            1 => GossipedHealth::Suspected,
+            2 => GossipedHealth::Failed,
+            _ => return Err(PacketError::Value("an unknown health state")),
         };
-        rumors.push(Rumor { node, address, health });
+        rumors.push(GossipEntry { node, address, health });
     }
     Ok(rumors)
 }
@@ -486,9 +489,9 @@ fn put_heartbeat(out: &mut Vec<u8>, heartbeat: &Heartbeat) {
             put_address(out, address);
         }
         out.push(match rumor.health {
-            RumoredHealth::Reachable => 0,
-            RumoredHealth::Suspected => 1,
-            RumoredHealth::Failed => 2,
+            GossipedHealth::Reachable => 0,
+            GossipedHealth::Suspected => 1,
+            GossipedHealth::Failed => 2,
         });
     }
 }

@@ -1,7 +1,7 @@
 //! Packet format tests: all valid packets decode, and nothing else does.
 
 use super::*;
-use crate::topology::{CopyId, InSyncSet, RunId, Shard, ShardId, Terms};
+use crate::topology::{CopyId, InSyncSet, RunId, Shard, ShardId, ShardTerms};
 use persistence::StoreId;
 use proptest::prelude::*;
 use shared::epoch::Epoch;
@@ -30,13 +30,13 @@ fn epochs() -> impl Strategy<Value = Epoch> {
     (0..=EPOCH_MAX).prop_map(Epoch)
 }
 
-fn rumors() -> impl Strategy<Value = Rumor> {
+fn rumors() -> impl Strategy<Value = GossipEntry> {
     let health = prop_oneof![
-        Just(RumoredHealth::Reachable),
-        Just(RumoredHealth::Suspected),
-        Just(RumoredHealth::Failed)
+        Just(GossipedHealth::Reachable),
+        Just(GossipedHealth::Suspected),
+        Just(GossipedHealth::Failed)
     ];
-    (node_ids(), proptest::option::of(addresses()), health).prop_map(|(node, address, health)| Rumor {
+    (node_ids(), proptest::option::of(addresses()), health).prop_map(|(node, address, health)| GossipEntry {
         node,
         address,
         health,
@@ -130,7 +130,7 @@ fn shards() -> impl Strategy<Value = ShardId> {
     node_ids().prop_map(ShardId)
 }
 
-fn terms() -> impl Strategy<Value = Terms> {
+fn terms() -> impl Strategy<Value = ShardTerms> {
     prop::collection::btree_map(shards(), epochs(), 0..4)
 }
 
@@ -170,7 +170,7 @@ fn vote_requests() -> impl Strategy<Value = VoteRequest> {
     )
 }
 
-fn read(bytes: &[u8]) -> Result<Option<Packet>, BadPacket> {
+fn read(bytes: &[u8]) -> Result<Option<Packet>, PacketError> {
     next(&mut BytesMut::from(bytes))
 }
 
@@ -202,7 +202,8 @@ proptest! {
         let mut bytes = encode(NodeId::from_bytes([1; 20]), &message).to_vec();
         let at = at.index(bytes.len());
         bytes[at] ^= 1 << bit;
-        // An increased length makes the packet incomplete. The CRC catches it later.
+        // If the flipped bit increases the length field, the packet appears incomplete. The CRC check would
+        // catch this once more data arrived.
         prop_assert!(!matches!(read(&bytes), Ok(Some(_))));
     }
 
@@ -222,7 +223,7 @@ proptest! {
     #[test]
     fn random_bytes_never_decode(bytes in prop::collection::vec(any::<u8>(), 16..200)) {
         prop_assume!(bytes[..4] != MAGIC);
-        prop_assert_eq!(read(&bytes), Err(BadPacket::Magic));
+        prop_assert_eq!(read(&bytes), Err(PacketError::Magic));
     }
 }
 
@@ -234,16 +235,16 @@ fn rejects_malicious_headers_without_waiting_for_body() {
         bad[at..at + bytes.len()].copy_from_slice(bytes);
         read(&bad).unwrap_err()
     };
-    assert_eq!(with(4, &[0, 1]), BadPacket::Version(1));
+    assert_eq!(with(4, &[0, 1]), PacketError::Version(1));
     for other in [VERSION - 1, VERSION + 1] {
-        assert_eq!(with(4, &other.to_be_bytes()), BadPacket::Version(other));
+        assert_eq!(with(4, &other.to_be_bytes()), PacketError::Version(other));
     }
-    assert_eq!(with(6, &[0, 77]), BadPacket::Kind(77));
-    assert_eq!(with(8, &[0xFF; 4]), BadPacket::Length(u32::MAX));
-    assert_eq!(with(8, &[0, 0, 0, 3]), BadPacket::Length(3));
-    // Only a published message can be this long, and these links carry none.
+    assert_eq!(with(6, &[0, 77]), PacketError::Kind(77));
+    assert_eq!(with(8, &[0xFF; 4]), PacketError::Length(u32::MAX));
+    assert_eq!(with(8, &[0, 0, 0, 3]), PacketError::Length(3));
+    // Only published messages can be this long, and they are never sent over gossip links.
     let told = GOSSIP_PACKET_BYTES_MAX as u32 + 1;
-    assert_eq!(with(8, &told.to_be_bytes()), BadPacket::Length(told));
+    assert_eq!(with(8, &told.to_be_bytes()), PacketError::Length(told));
 }
 
 #[test]
@@ -259,7 +260,7 @@ fn rejects_invalid_values_despite_valid_crc() {
         stamp: 0,
         lease_ms: 0,
         overruled: false,
-        terms: Terms::new(),
+        terms: ShardTerms::new(),
         candidate_epoch: Epoch::default(),
         priority: 100,
         address: Address { ip: None, port: 1, tls_port: 0, bus_port: 2 },
@@ -272,13 +273,13 @@ fn rejects_invalid_values_despite_valid_crc() {
     };
     let read_ping =
         |heartbeat: &Heartbeat| read(&encode(NodeId::from_bytes([1; 20]), &Message::Ping(heartbeat.clone())));
-    assert_eq!(read_ping(&heartbeat), Err(BadPacket::Value("an out-of-range epoch")));
+    assert_eq!(read_ping(&heartbeat), Err(PacketError::Value("an out-of-range epoch")));
     let portless = Heartbeat {
         current_epoch: Epoch(0),
         address: Address { bus_port: 2, ..Address::UNKNOWN },
         ..heartbeat
     };
-    assert_eq!(read_ping(&portless), Err(BadPacket::Value("a sender without a port")));
+    assert_eq!(read_ping(&portless), Err(PacketError::Value("a sender without a port")));
 }
 
 /// A ping in the pre-TLS format: the parts before and after its empty slot set.

@@ -21,8 +21,9 @@ pub struct Ports {
 
 /// The cluster bus port for a node with client port `port`.
 pub fn port(config: &Config, port: u16) -> u16 {
-    // Config validation rejects ports that would overflow, and Linux assigns lower ones by default. Failing
-    // that, binding the highest port gives a clear error.
+    // Config validation rejects ports that would overflow, and Linux's default ephemeral port range is low
+    // enough. If the sum still overflows, it saturates, and binding to the highest port produces a clear
+    // error.
     if config.cluster_port == 0 { port.saturating_add(BUS_PORT_OFFSET) } else { config.cluster_port }
 }
 

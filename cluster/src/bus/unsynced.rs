@@ -1,9 +1,9 @@
 //! Tracks `nodes.conf` changes that start a slot migration, until they are on disk.
 //!
-//! `CLUSTER SETSLOT … IMPORTING` and `MIGRATING` reply once the change is handed to the OS. If a crash loses
-//! it, the slot stays with its old owner and nothing has moved yet. The bus driver syncs it immediately. Two
-//! things wait for the sync: replies about migrating slots (`server/barrier`), and the removal of migrated
-//! keys.
+//! `CLUSTER SETSLOT … IMPORTING` and `MIGRATING` reply once the change is handed to the OS. If the change is
+//! lost in a crash, the slot stays with its old owner and no keys have moved yet. The bus driver syncs the
+//! change immediately. Replies involving migrating slots (`server/barrier`) and the removal of migrated keys
+//! are delayed until the sync completes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -164,13 +164,14 @@ mod tests {
         let (source, target, slot) = start_migration();
         let mut wire = source.wire();
         let port = target.port();
-        // Only the migration expected to fail has a short timeout. The others allow for a slow disk.
+        // Use a short timeout only for the migration that is expected to fail. The other migrations need
+        // enough time for a slow disk.
         let mut migrate = |takes: bool| {
             let timeout = if takes { "3000" } else { "300" };
             wire.call(&["MIGRATE", "127.0.0.1", &port, "k", "0", timeout, "REPLACE"])
         };
-        // The other node accepts the key as soon as its own change is on disk. The migration then waits only
-        // for this node.
+        // The target node accepts the key as soon as its own change is on disk. The migration is then blocked
+        // only by the source node.
         for (node, takes) in [(&source, true), (&target, false)] {
             node.bus().unsynced.simulate_durability(false);
             let answer = migrate(takes);

@@ -10,8 +10,8 @@ use shared::node_id::NodeId;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::packet::BadPacket;
-use crate::topology::{Address, CopyId, Hostname, InSyncSet, Shard, ShardId, Terms};
+use super::packet::PacketError;
+use crate::topology::{Address, CopyId, Hostname, InSyncSet, Shard, ShardId, ShardTerms};
 
 /// Set in the byte before an IP if the address has a TLS port. Other addresses keep their pre-TLS encoding,
 /// so old and new nodes interoperate during a rolling upgrade.
@@ -27,72 +27,72 @@ impl<'p> PacketReader<'p> {
         PacketReader { rest: body }
     }
 
-    pub(super) fn take(&mut self, count: usize) -> Result<&'p [u8], BadPacket> {
-        let (taken, rest) = self.rest.split_at_checked(count).ok_or(BadPacket::Short)?;
+    pub(super) fn take(&mut self, count: usize) -> Result<&'p [u8], PacketError> {
+        let (taken, rest) = self.rest.split_at_checked(count).ok_or(PacketError::Short)?;
         self.rest = rest;
         Ok(taken)
     }
 
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], BadPacket> {
+    fn array<const N: usize>(&mut self) -> Result<[u8; N], PacketError> {
         let mut bytes = [0; N];
         bytes.copy_from_slice(self.take(N)?);
         Ok(bytes)
     }
 
-    pub(super) fn u8(&mut self) -> Result<u8, BadPacket> {
+    pub(super) fn u8(&mut self) -> Result<u8, PacketError> {
         Ok(u8::from_be_bytes(self.array()?))
     }
 
-    pub(super) fn u16(&mut self) -> Result<u16, BadPacket> {
+    pub(super) fn u16(&mut self) -> Result<u16, PacketError> {
         Ok(u16::from_be_bytes(self.array()?))
     }
 
-    pub(super) fn epoch(&mut self) -> Result<Epoch, BadPacket> {
+    pub(super) fn epoch(&mut self) -> Result<Epoch, PacketError> {
         match u64::from_be_bytes(self.array()?) {
             epoch if epoch <= EPOCH_MAX => Ok(Epoch(epoch)),
-            _ => Err(BadPacket::Value("an out-of-range epoch")),
+            _ => Err(PacketError::Value("an out-of-range epoch")),
         }
     }
 
-    pub(super) fn flag(&mut self) -> Result<bool, BadPacket> {
+    pub(super) fn flag(&mut self) -> Result<bool, PacketError> {
         match self.u8()? {
             0 => Ok(false),
             1 => Ok(true),
-            _ => Err(BadPacket::Value("a boolean that is neither 0 nor 1")),
+            _ => Err(PacketError::Value("a boolean that is neither 0 nor 1")),
         }
     }
 
-    pub(super) fn node_id(&mut self) -> Result<NodeId, BadPacket> {
+    pub(super) fn node_id(&mut self) -> Result<NodeId, PacketError> {
         Ok(NodeId::from_bytes(self.array()?))
     }
 
-    pub(super) fn u32(&mut self) -> Result<u32, BadPacket> {
+    pub(super) fn u32(&mut self) -> Result<u32, PacketError> {
         Ok(u32::from_be_bytes(self.array()?))
     }
 
-    pub(super) fn u64(&mut self) -> Result<u64, BadPacket> {
+    pub(super) fn u64(&mut self) -> Result<u64, PacketError> {
         Ok(u64::from_be_bytes(self.array()?))
     }
 
-    pub(super) fn shard(&mut self) -> Result<ShardId, BadPacket> {
+    pub(super) fn shard(&mut self) -> Result<ShardId, PacketError> {
         self.node_id().map(ShardId)
     }
 
-    pub(super) fn store(&mut self) -> Result<StoreId, BadPacket> {
+    pub(super) fn store(&mut self) -> Result<StoreId, PacketError> {
         Ok(StoreId::from_bytes(self.array()?))
     }
 
-    pub(super) fn in_sync(&mut self) -> Result<InSyncSet, BadPacket> {
+    pub(super) fn in_sync(&mut self) -> Result<InSyncSet, PacketError> {
         let (term, version) = (self.epoch()?, self.u64()?);
         let count = usize::from(self.u8()?);
         if count > IN_SYNC_COPIES_MAX {
-            return Err(BadPacket::Value("too many copies for an in-sync set"));
+            return Err(PacketError::Value("too many copies for an in-sync set"));
         }
         let mut copies = BTreeSet::new();
         for _ in 0..count {
             let copy = CopyId { node: self.node_id()?, store: self.store()? };
             if copies.last().is_some_and(|last| *last >= copy) {
-                return Err(BadPacket::Value("unsorted copies"));
+                return Err(PacketError::Value("unsorted copies"));
             }
             copies.insert(copy);
         }
@@ -100,10 +100,10 @@ impl<'p> PacketReader<'p> {
     }
 
     /// Reads a list length, which cannot exceed the maximum cluster size.
-    pub(super) fn count(&mut self) -> Result<usize, BadPacket> {
+    pub(super) fn count(&mut self) -> Result<usize, PacketError> {
         match usize::from(self.u16()?) {
             count if count <= CLUSTER_NODES_MAX => Ok(count),
-            _ => Err(BadPacket::Value("a count above the node limit")),
+            _ => Err(PacketError::Value("a count above the node limit")),
         }
     }
 
@@ -111,24 +111,24 @@ impl<'p> PacketReader<'p> {
     fn map<K: Ord, V>(
         &mut self,
         key: impl Fn(NodeId) -> K,
-        value: impl Fn(&mut Self) -> Result<V, BadPacket>,
-    ) -> Result<BTreeMap<K, V>, BadPacket> {
+        value: impl Fn(&mut Self) -> Result<V, PacketError>,
+    ) -> Result<BTreeMap<K, V>, PacketError> {
         let mut map = BTreeMap::new();
         for _ in 0..self.count()? {
             let key = key(self.node_id()?);
             if map.last_key_value().is_some_and(|(last, _)| *last >= key) {
-                return Err(BadPacket::Value("unsorted names"));
+                return Err(PacketError::Value("unsorted names"));
             }
             map.insert(key, value(self)?);
         }
         Ok(map)
     }
 
-    pub(super) fn terms(&mut self) -> Result<Terms, BadPacket> {
+    pub(super) fn terms(&mut self) -> Result<ShardTerms, PacketError> {
         self.map(ShardId, PacketReader::epoch)
     }
 
-    pub(super) fn known_shards(&mut self) -> Result<BTreeMap<ShardId, Shard>, BadPacket> {
+    pub(super) fn known_shards(&mut self) -> Result<BTreeMap<ShardId, Shard>, PacketError> {
         self.map(ShardId, |reader| {
             Ok(Shard {
                 term: reader.epoch()?,
@@ -138,37 +138,37 @@ impl<'p> PacketReader<'p> {
         })
     }
 
-    pub(super) fn slot(&mut self) -> Result<Slot, BadPacket> {
-        Slot::new(self.u16()?).ok_or(BadPacket::Value("an out-of-range slot"))
+    pub(super) fn slot(&mut self) -> Result<Slot, PacketError> {
+        Slot::new(self.u16()?).ok_or(PacketError::Value("an out-of-range slot"))
     }
 
-    pub(super) fn slots(&mut self) -> Result<SlotSet, BadPacket> {
+    pub(super) fn slots(&mut self) -> Result<SlotSet, PacketError> {
         Ok(SlotSet::from_wire(&self.array()?))
     }
 
-    pub(super) fn address(&mut self) -> Result<Address, BadPacket> {
+    pub(super) fn address(&mut self) -> Result<Address, PacketError> {
         let kind = self.u8()?;
         let ip = match kind & !WITH_TLS_PORT {
             0 => None,
             4 => Some(IpAddr::from(self.array::<4>()?)),
             6 => Some(IpAddr::from(self.array::<16>()?)),
-            _ => return Err(BadPacket::Value("an unknown IP version")),
+            _ => return Err(PacketError::Value("an unknown IP version")),
         };
         let port = self.u16()?;
         let tls_port = match kind & WITH_TLS_PORT {
             0 => 0,
             _ => match self.u16()? {
-                0 => return Err(BadPacket::Value("an invalid TLS port")),
+                0 => return Err(PacketError::Value("an invalid TLS port")),
                 port => port,
             },
         };
         Ok(Address { ip, port, tls_port, bus_port: self.u16()? })
     }
 
-    pub(super) fn hostname(&mut self) -> Result<Hostname, BadPacket> {
+    pub(super) fn hostname(&mut self) -> Result<Hostname, PacketError> {
         let length = usize::from(self.u8()?);
         let name = std::str::from_utf8(self.take(length)?).ok().and_then(|name| name.parse().ok());
-        name.ok_or(BadPacket::Value("an invalid hostname"))
+        name.ok_or(PacketError::Value("an invalid hostname"))
     }
 
     /// All remaining bytes, for a variable-length body.
@@ -177,8 +177,8 @@ impl<'p> PacketReader<'p> {
     }
 
     /// Finishes reading. Fails if there are trailing bytes.
-    pub(super) fn finish(self) -> Result<(), BadPacket> {
-        if self.rest.is_empty() { Ok(()) } else { Err(BadPacket::Long) }
+    pub(super) fn finish(self) -> Result<(), PacketError> {
+        if self.rest.is_empty() { Ok(()) } else { Err(PacketError::Long) }
     }
 }
 
@@ -204,7 +204,7 @@ pub(super) fn put_address(out: &mut Vec<u8>, address: Address) {
 
 pub(super) fn put_hostname(out: &mut Vec<u8>, hostname: &Hostname) {
     let name = hostname.get().unwrap_or_default();
-    // Hostnames are never too long for this.
+    // A hostname's length always fits in one byte.
     out.push(u8::try_from(name.len()).unwrap_or_default());
     out.extend_from_slice(name.as_bytes());
 }
@@ -216,7 +216,7 @@ pub(super) fn put_shard(out: &mut Vec<u8>, shard: ShardId) {
 pub(super) fn put_in_sync(out: &mut Vec<u8>, set: &InSyncSet) {
     put_epoch(out, set.term);
     out.extend_from_slice(&set.version.to_be_bytes());
-    // A primary never lists more copies than this.
+    // The number of nodes that a primary lists always fits in one byte.
     out.push(u8::try_from(set.copies.len().min(IN_SYNC_COPIES_MAX)).unwrap_or(u8::MAX));
     for copy in set.copies.iter().take(IN_SYNC_COPIES_MAX) {
         out.extend_from_slice(copy.node.as_bytes());
@@ -243,7 +243,7 @@ fn put_map<K: Copy, V>(
     }
 }
 
-pub(super) fn put_terms(out: &mut Vec<u8>, terms: &Terms) {
+pub(super) fn put_terms(out: &mut Vec<u8>, terms: &ShardTerms) {
     put_map(out, terms, |shard| shard.0, |out, term| put_epoch(out, *term));
 }
 

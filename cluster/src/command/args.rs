@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn copied_request_has_same_arguments() {
+    fn copying_a_request_preserves_its_arguments() {
         let request = OwnedRequest::from_words([&b"SET"[..], b"", b"v\r\n"].into_iter());
         let args = request.args();
         assert_eq!((args.len(), &args[0], &args[1], &args[2]), (3, &b"SET"[..], &b""[..], &b"v\r\n"[..]));

@@ -4,14 +4,14 @@ use rustidocs_runtime::rng::Rng;
 
 use crate::config::Config;
 use crate::config::notify::Classes;
-use crate::config::validated::EvictBy;
+use crate::config::validated::EvictionCriterion;
 use crate::keyspace::clock::{self, Lfu};
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::sieve::UNVISITED;
 use crate::keyspace::tracking::NO_CLIENT;
 
-/// The clock for a request batch. Commands that arrive together share one reading.
+/// The clock for a batch of requests. Commands that arrive together share the same timestamp.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
     /// Unix milliseconds.
@@ -24,7 +24,7 @@ pub struct Clock {
     pub no_touch: bool,
     /// Enabled keyspace events.
     pub notify: Classes,
-    /// True if expired keys are hidden rather than removed, as on a replica, whose primary removes them.
+    /// True if expired keys are hidden rather than removed. Replicas do this, leaving removal to the primary.
     pub keeps_expired: bool,
     /// One in this many commands is sampled for hot keys; 0 disables sampling.
     pub hot_keys_ratio: u32,
@@ -44,12 +44,12 @@ impl Clock {
     /// Creates a clock for the given time.
     #[inline]
     pub fn at(now_ms: u64, config: &Config) -> Clock {
-        let lfu = (config.maxmemory_policy.by == EvictBy::Lfu)
+        let lfu = (config.maxmemory_policy.by == EvictionCriterion::Lfu)
             .then_some(Lfu { log_factor: config.lfu_log_factor, decay_min: config.lfu_decay_min });
         Clock {
             now_ms,
             lfu,
-            sieve: config.maxmemory_policy.by == EvictBy::Sieve,
+            sieve: config.maxmemory_policy.by == EvictionCriterion::Sieve,
             no_touch: false,
             notify: config.notify,
             keeps_expired: false,

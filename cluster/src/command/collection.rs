@@ -131,8 +131,8 @@ impl Sample {
     ///
     /// # Errors
     ///
-    /// More than [`RANDOM_MEMBERS_MAX`] repeated members are requested. Redis would build a reply of any
-    /// size, but no client could receive it.
+    /// More than [`RANDOM_MEMBERS_MAX`] members are requested with repetition allowed. Redis does not limit
+    /// the reply size, but no client could receive a reply that large.
     pub fn indices(self, len: usize) -> Result<Vec<usize>, CommandError> {
         match self {
             _ if len == 0 => Ok(vec![]),

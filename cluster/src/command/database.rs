@@ -18,8 +18,8 @@ impl Database {
         database.ok_or(CommandError::text("ERR DB index is out of range"))
     }
 
-    /// Rewrites a request in this database to use stored keys. Returns `None` if nothing changes. Sharded
-    /// channels belong to no database.
+    /// Rewrites a request's key names to their stored form for this database. Returns `None` if nothing
+    /// changes. Sharded channels are not scoped to a database.
     #[inline]
     pub fn stored_request(self, spec: &CommandSpec, args: &Args<'_>) -> Option<OwnedRequest> {
         if let KeySpec::Span { first: 1, last: 1, .. } = spec.keys

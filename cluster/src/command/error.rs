@@ -100,8 +100,8 @@ impl CommandError {
         ))
     }
 
-    /// Returns true if the command did not run because its slot or the node's role is changing, or is not
-    /// what the client expected. The client can retry here or on another node.
+    /// Returns true if the command was not run because the slot's owner or the node's role is changing, or
+    /// differs from what the client expected. The client can retry on this node or another one.
     pub fn is_redirection(&self) -> bool {
         match self {
             CommandError::Moved(..) | CommandError::Ask(..) => true,

@@ -1,4 +1,5 @@
-//! Removal of expired hash fields. Logged as `HDEL`, so replay and replicas need no clock.
+//! Removal of expired hash fields. Removals are logged as `HDEL`, so log replay and replication do not depend
+//! on the clock.
 
 use shared::slot::Slot;
 
@@ -9,11 +10,11 @@ use crate::config::notify::Classes;
 use crate::keyspace::Partition;
 use crate::keyspace::slot_table::EntryPosition;
 
-/// Maximum fields per logged `HDEL`, since requests have an argument limit.
+/// Maximum number of fields per logged `HDEL`, since the number of arguments in a request is limited.
 const FIELDS_PER_EFFECT: usize = 1_024;
 
-/// Handles a lookup of a hash with expired fields. A primary removes them all. Returns true if a live field
-/// remains, in which case the position is still valid.
+/// Handles a lookup of a hash that has expired fields. On a primary, all expired fields are removed. Returns
+/// true if any unexpired field remains, in which case the key's position is still valid.
 #[cold]
 pub(super) fn expire_on_access(
     partition: &mut Partition,
@@ -28,8 +29,8 @@ pub(super) fn expire_on_access(
     survives
 }
 
-/// Removes up to `limit` expired fields from the hash at a position, and the key if it becomes empty. Records
-/// the effects and events. Returns the number of fields removed.
+/// Removes up to `limit` expired fields from the hash at the given position, and deletes the key if the hash
+/// becomes empty. Logs the removals and records keyspace events. Returns the number of fields removed.
 pub(crate) fn remove(
     partition: &mut Partition,
     effects: &mut PendingEffects,

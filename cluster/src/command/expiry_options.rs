@@ -61,7 +61,7 @@ impl ExpiryOptions {
     }
 }
 
-/// Records a choice. Returns false if it conflicts with an earlier one.
+/// Sets one of several mutually exclusive options. Returns false if a conflicting option is already set.
 fn set_exclusive<T: Copy + PartialEq>(choice: &mut Option<T>, new: T) -> bool {
     *choice.get_or_insert(new) == new
 }

@@ -60,8 +60,7 @@ impl Literal<'_> {
         }
     }
 
-    /// Returns false if the value parsed as zero or infinity only because its type cannot represent the
-    /// literal.
+    /// Returns false if the literal underflowed to zero or overflowed to infinity when parsed.
     #[inline]
     pub(super) fn is_in_range(&self, is_zero: bool, is_infinite: bool) -> bool {
         let (text, exponent) = match self {

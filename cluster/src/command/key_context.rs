@@ -21,7 +21,7 @@ pub const PREFETCHED_KEYS: usize = 16;
 /// A command's view of the keyspace.
 ///
 /// Expired keys are treated as missing. A lookup removes them, and the removal is logged before the command's
-/// effect.
+/// own writes.
 ///
 /// Every change must be reported. The methods here do so; use [`KeyContext::mark_changed`] for changes made
 /// through [`KeyContext::find_mut`]. This notifies clients watching the key and logs the command, either
@@ -53,8 +53,8 @@ impl<'c> KeyContext<'c> {
         KeyContext { partitions, effects, slot, clock, reads, may_block, pubsub }
     }
 
-    /// Runs a command, then remeasures the values it modified in place, removes empty ones, and records
-    /// events for subscribers.
+    /// Runs a command, then recomputes the size of values modified in place, removes empty collections, and
+    /// records events for subscribers.
     #[inline]
     pub(crate) fn run(
         mut self,
@@ -73,8 +73,8 @@ impl<'c> KeyContext<'c> {
         result
     }
 
-    /// Publishes a message on a sharded channel. It is sent in per-slot order, once all effects of the
-    /// command or transaction are logged. Returns the current subscriber count.
+    /// Publishes a message on a sharded channel. The message is sent in per-slot order, once all writes by
+    /// the command or transaction have been logged. Returns the current subscriber count.
     pub fn publish(&mut self, channel: &[u8], message: &[u8]) -> usize {
         let slot = self.slot_of(channel);
         self.effects.publish(slot, channel, message);
@@ -113,13 +113,13 @@ impl<'c> KeyContext<'c> {
         self.slot.unwrap_or_else(|| Slot::for_key(key))
     }
 
-    /// Returns the locked partitions, for commands that need more than keys.
+    /// Returns the locked partitions, for commands that need lower-level access than key operations.
     pub(crate) fn partitions(&mut self) -> &mut (dyn Partitions + 'c) {
         self.partitions
     }
 
-    /// Prefetches memory for up to [`PREFETCHED_KEYS`] lookups. Each would otherwise stall twice, on its
-    /// table's cache line and on its entry; this overlaps the stalls.
+    /// Prefetches memory for up to [`PREFETCHED_KEYS`] lookups so that their cache misses overlap. Otherwise,
+    /// each lookup would stall twice: once on the hash table and once on the entry.
     pub fn prefetch<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>) {
         let mut hashes = [None; PREFETCHED_KEYS];
         for (fetched, key) in hashes.iter_mut().zip(keys) {
@@ -152,9 +152,9 @@ impl<'c> KeyContext<'c> {
         self.clock.no_touch = false;
     }
 
-    /// Sets whether subsequent lookups count as hits and misses. On by default for read-only commands. A
-    /// read-write command enables it for its reads, and a command that looks up a key twice disables it for
-    /// one of the lookups.
+    /// Sets whether subsequent lookups count as hits and misses. Counting is on by default for read-only
+    /// commands. Read-write commands enable counting while they read, and commands that look up a key twice
+    /// disable it for one of the lookups.
     pub fn count_lookups(&mut self, reads: bool) {
         self.reads = reads;
     }
@@ -255,8 +255,8 @@ impl<'c> KeyContext<'c> {
         self.record_touch(key, KeyEffect::Changed);
     }
 
-    /// Modifies a string in place. A missing key is first created zero-filled. `change` receives at least
-    /// `len` bytes, and its second result reports whether it modified any.
+    /// Modifies a string in place, first creating a zero-filled string if the key is missing. `change`
+    /// receives at least `len` bytes, and its second return value indicates whether it modified them.
     ///
     /// # Errors
     ///
@@ -322,8 +322,8 @@ impl<'c> KeyContext<'c> {
         }
     }
 
-    /// Mutably borrows a key's collection. It is remeasured after the command, and the key is removed if it
-    /// is empty.
+    /// Mutably borrows a key's collection. After the command, the collection's size is recomputed, and the
+    /// key is removed if the collection is empty.
     ///
     /// # Errors
     ///
@@ -448,7 +448,7 @@ impl<'c> KeyContext<'c> {
         !self.clock.keeps_expired
     }
 
-    /// Records an effect on a key, for keyspace events.
+    /// Records how a key was affected, for generating keyspace events.
     #[inline]
     fn record_touch(&mut self, key: &[u8], touch: KeyEffect) {
         if self.clock.notify.any() {
@@ -492,9 +492,9 @@ impl<'c> KeyContext<'c> {
         }
     }
 
-    /// Blocks the client until one of these keys is ready. The command that makes it ready then runs `again`
-    /// (or the original request if `None`) under its own lock. If `timeout_ms` elapses first, the client gets
-    /// null; `None` means no timeout. Any partial reply is discarded.
+    /// Blocks the client until one of these keys is ready. The command that makes a key ready then runs
+    /// `again` (or the original request if `None`) while still holding its lock. If `timeout_ms` elapses
+    /// first, the reply is null; `None` means no timeout. Any partial reply is discarded.
     pub fn block_on_keys<'k>(
         &mut self,
         keys: impl Iterator<Item = &'k [u8]>,

@@ -32,7 +32,7 @@ impl LongDouble {
         literal.is_in_range(value.is_zero(), value.is_infinite()).then_some(LongDouble(value))
     }
 
-    /// Returns true if it is neither infinite nor NaN.
+    /// Returns true if the value is neither infinite nor NaN.
     pub fn is_finite(self) -> bool {
         self.0.is_finite()
     }

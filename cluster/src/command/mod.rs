@@ -4,8 +4,8 @@
 //!
 //! - [`table`]: key commands by name; [`spec`]: command metadata.
 //! - [`args`], [`reply`], [`error`]: handler input and output.
-//! - [`key_context`]: a handler's view of the keyspace, under its slot's lock; `pending_effects`: effects
-//!   deferred until after the command.
+//! - [`key_context`]: a handler's view of the keyspace while its slot is locked; `pending_effects`: side
+//!   effects deferred until the command finishes.
 //! - [`clock`]: a command's view of time; [`expiry_format`]: TTL arguments; [`float`]: float parsing.
 //!   [`long_double`]: sums of them.
 //! - `database`: requests in numbered databases.

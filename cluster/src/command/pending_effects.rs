@@ -1,5 +1,5 @@
-//! Effects deferred to the end of a command or transaction: records to log, values to measure, clients to
-//! serve.
+//! Work deferred until the end of a command or transaction: writing log records, recomputing value sizes, and
+//! serving blocked clients.
 //!
 //! Each connection reuses one [`PendingEffects`], so commands do not allocate here.
 
@@ -54,11 +54,11 @@ pub(crate) struct WaitForKeys {
     pub(crate) again: Option<OwnedRequest>,
 }
 
-/// Effects deferred to the end of a command or transaction.
+/// Side effects deferred until the end of a command or transaction.
 pub struct PendingEffects {
-    /// Effects to log, as concatenated RESP arrays.
+    /// Commands to append to the log, as concatenated RESP arrays.
     pub(crate) payload: Vec<u8>,
-    /// Keys whose values were mutably borrowed. Remeasured when the command finishes.
+    /// Keys whose values were mutably borrowed. Their sizes are recomputed when the command finishes.
     pub(crate) borrowed: Keys,
     /// Position of each borrowed value.
     pub(crate) positions: Vec<EntryPosition>,
@@ -68,10 +68,10 @@ pub struct PendingEffects {
     pub(crate) ready: Keys,
     /// Number of changes by the current command.
     pub(crate) changes: usize,
-    /// True if the current command logged an explicit effect.
+    /// True if the current command supplied its own log record instead of being logged verbatim.
     pub(crate) explicit: bool,
-    /// True if the command or transaction can change keys in several slots. Each effect is then confined to
-    /// one slot, because slot logs are read independently.
+    /// True if the command or transaction can change keys in several slots. Each logged command must then be
+    /// confined to one slot, because slot logs are read independently.
     pub(crate) several_slots: bool,
     /// With `several_slots`, the slot and end offset of each part of `payload`.
     parts: Vec<(Slot, usize)>,
@@ -81,7 +81,8 @@ pub struct PendingEffects {
     pub(crate) voids_caches: bool,
     /// Removed tables and entries. Dropping them is slow, so it happens after the locks are released.
     pub(crate) removed: Vec<Box<dyn Send + Sync>>,
-    /// Alternating sharded channels and messages, sent once everything is logged.
+    /// Sharded channel names alternating with their messages. The messages are published once all writes are
+    /// logged.
     pub(crate) published: Keys,
     /// The current command's effects on keys, if keyspace events are enabled.
     pub(crate) touched: TouchedKeys,
@@ -97,9 +98,9 @@ pub struct PendingEffects {
     pub(crate) served: Vec<(Arc<BlockedClient>, Vec<u8>)>,
     /// The last record appended to the log. Consumed by the connection.
     pub(crate) appended: Option<AppendOutcome>,
-    /// Slot migration state that the reply depends on: the `nodes.conf` revision that must be on disk before
-    /// it is sent, or 0 if only the shard's other replicas need to catch up first. Consumed by the
-    /// connection.
+    /// Slot migration state that must be durable before the reply is sent. Holds the `nodes.conf` revision
+    /// that must be on disk, or 0 if the reply only needs to wait for the shard's replicas to catch up.
+    /// Consumed by the connection.
     pub(crate) unsynced_move: Option<u64>,
     /// True if the current command was blocked and is being rerun by the command that made a key ready.
     pub(crate) serves: bool,
@@ -161,12 +162,13 @@ impl PendingEffects {
         self.serves = false;
     }
 
-    /// Records that effects were appended to the log.
+    /// Records the outcome of an append to the log.
     #[inline]
     pub(crate) fn record_append(&mut self, appended: Option<AppendOutcome>) {
         if let Some(new) = appended {
             let backpressure = new.backpressure || self.appended.is_some_and(|old| old.backpressure);
-            // The range written last may still be in an older generation than the other one.
+            // Keep the highest generation: the log range written last may be in an older generation than one
+            // written earlier.
             let generation = self.appended.map_or(new.generation, |old| old.generation.max(new.generation));
             self.appended = Some(AppendOutcome { generation, backpressure });
         }
@@ -192,7 +194,7 @@ impl PendingEffects {
         self.explicit = true;
     }
 
-    /// Adds a slot-wide effect.
+    /// Adds a log record that applies to an entire slot.
     pub(crate) fn slot_effect(&mut self, slot: Slot, words: &[&[u8]]) {
         self.encode(words);
         self.end_part(slot);
@@ -214,13 +216,13 @@ impl PendingEffects {
         self.published.push(slot, message);
     }
 
-    /// Logs the removal of an expired key, ahead of the command's effect.
+    /// Logs the removal of an expired key before the command's own writes.
     pub(crate) fn log_expiration(&mut self, slot: Slot, key: &[u8]) {
         self.encode(&[b"DEL", key]);
         self.end_part(slot);
     }
 
-    /// Adds an explicit effect. Its first argument is a key.
+    /// Adds an explicit command to be logged. Its first argument must be a key.
     pub(crate) fn add_effect(&mut self, words: &[&[u8]]) {
         self.explicit = true;
         self.encode(words);
@@ -238,7 +240,7 @@ impl PendingEffects {
         }
     }
 
-    /// Returns each part's slot and effects, in order.
+    /// Returns the slot and encoded commands of each part of the payload, in order.
     pub(crate) fn parts(&self) -> impl ExactSizeIterator<Item = (Slot, &[u8])> {
         let mut start = 0;
         self.parts
@@ -246,7 +248,7 @@ impl PendingEffects {
             .map(move |&(slot, end)| (slot, &self.payload[std::mem::replace(&mut start, end)..end]))
     }
 
-    /// Appends a request to the effects.
+    /// Appends a request to the pending log payload.
     pub(crate) fn encode(&mut self, words: &[&[u8]]) {
         write::array(&mut self.payload, words.len());
         for word in words {

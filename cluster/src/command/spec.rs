@@ -38,14 +38,14 @@ pub mod flag {
     pub const SECRET: u32 = 1 << 15;
     /// The command is allowed while the node is loading.
     pub const LOADING: u32 = 1 << 16;
-    /// The command is not timed individually, despite lacking [`FAST`] (SET).
+    /// The command is not timed individually, even though it is not flagged [`FAST`]. Used for SET.
     pub const QUICK: u32 = 1 << 18;
     /// The command is allowed on a node with stale data.
     pub const STALE: u32 = 1 << 17;
     /// The command runs in an importing slot even without ASKING.
     pub const ASKING: u32 = 1 << 19;
-    /// The command takes its own partition locks, so it cannot share a transaction with key commands, whose
-    /// locks EXEC holds.
+    /// The command acquires partition locks itself. It cannot be in the same transaction as key commands,
+    /// because EXEC already holds their locks.
     pub const LOCKS: u32 = 1 << 20;
     /// The reply is a point-in-time view of all keys. In standalone mode, the command locks all partitions.
     pub const SURVEYS: u32 = 1 << 21;
@@ -128,7 +128,7 @@ impl KeySpec {
     pub fn positions(&self) -> (i64, i64, i64) {
         match *self {
             KeySpec::Span { first, last, step } => (first as i64, last as i64, step as i64),
-            // The destination has a fixed position. COMMAND GETKEYS finds the others.
+            // Only the destination key has a fixed position. Use COMMAND GETKEYS to find the source keys.
             KeySpec::Counted { destination: 1.., .. } => (1, 1, 1),
             KeySpec::Found { shown: shown @ 1.., .. } => (shown as i64, shown as i64, 1),
             _ => (0, 0, 0),
@@ -248,7 +248,7 @@ pub struct CommandSpec {
     pub keys: KeySpec,
     /// Group in COMMAND DOCS.
     pub group: CommandGroup,
-    /// Redis version that introduced it.
+    /// The Redis version that introduced the command.
     pub since: &'static str,
     /// One-sentence summary.
     pub summary: &'static str,

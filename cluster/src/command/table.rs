@@ -28,7 +28,7 @@ pub fn find(name: &[u8]) -> Option<&'static KeysCommand> {
     TABLE.find(name).copied()
 }
 
-/// Looks up the command for a logged request. Some are log-only.
+/// Looks up the command for a logged request, including internal commands that appear only in the log.
 pub fn find_logged(name: &[u8]) -> Option<&'static KeysCommand> {
     let only_logged = &super::stream::DELIVERED;
     find(name).or_else(|| name.eq_ignore_ascii_case(only_logged.spec.name.as_bytes()).then_some(only_logged))

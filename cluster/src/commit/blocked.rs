@@ -24,7 +24,7 @@ pub struct KeyWait {
     pub woken: oneshot::Receiver<WakeReason>,
     /// The queue entry, needed to dequeue the client.
     pub client: Arc<BlockedClient>,
-    /// The keys it is blocked on.
+    /// The keys that the client is blocked on.
     pub keys: Vec<Box<[u8]>>,
     /// Timeout in milliseconds. `None` means no limit.
     pub timeout_ms: Option<u64>,
@@ -32,7 +32,8 @@ pub struct KeyWait {
 }
 
 impl KeyWait {
-    /// Returns the request for the connection to retry, with the client's key names.
+    /// Returns the request that the connection should retry, using the key names originally sent by the
+    /// client.
     pub fn request(&self) -> Vec<u8> {
         let BlockedClient { request, words, .. } = &*self.client;
         let named = Database::original_request(self.spec, &Args::new(request, words, request));
@@ -92,7 +93,7 @@ pub(super) fn serve(
     slot: Option<Slot>,
     clock: Clock,
 ) {
-    // These writes do not belong to the client that made the keys ready.
+    // Do not attribute these writes to the client that made the keys ready.
     let clock = Clock { client: NO_CLIENT, ..clock };
     while !effects.ready.is_empty() {
         let ready = std::mem::take(&mut effects.ready);
@@ -116,8 +117,8 @@ fn serve_one(
     clock: Clock,
     client: &Arc<BlockedClient>,
 ) -> bool {
-    // Only the client itself can lock multiple slots. In a cluster, ownership of its slot has not been
-    // checked.
+    // Have the client retry on its own connection if the command must lock multiple slots, or if slot
+    // ownership has not been checked in cluster mode.
     if client.retries || slot.is_none() && clock.is_cluster {
         client.wake(WakeReason::Retry);
         return true;

@@ -1,4 +1,4 @@
-//! Appends the effects of commands and transactions to the logs of their slots.
+//! Appends the writes made by commands and transactions to the logs of the affected slots.
 
 use shared::slot::Slot;
 
@@ -8,7 +8,7 @@ use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest};
 use crate::keyspace::{PartitionLocks, Partitions, dump};
 use crate::node::Node;
 
-/// Records a completed command's effects, unless it logged explicit ones.
+/// Records a completed command's writes, unless the command supplied its own log records.
 pub(super) fn record_effects(
     node: &Node,
     locks: &mut dyn Partitions,
@@ -38,7 +38,7 @@ pub(super) fn record_effects(
 }
 
 /// Records the new value of each changed key. Used for multi-slot commands that replace or remove entire
-/// keys, such as MSET, DEL and RENAME. Commands that modify part of a value log explicit effects.
+/// keys, such as MSET, DEL and RENAME. Commands that modify part of a value supply their own log records.
 fn record_values(locks: &mut dyn Partitions, effects: &mut PendingEffects) {
     let changed = std::mem::take(&mut effects.changed);
     for (slot, key) in changed.iter() {
@@ -60,7 +60,7 @@ fn record_verbatim(effects: &mut PendingEffects, args: Args<'_>) {
     }
 }
 
-/// Serves clients blocked on changed keys, then appends all effects in one write.
+/// Serves clients blocked on changed keys, then appends all pending records to the log in a single write.
 #[inline]
 pub(super) fn log(
     node: &Node,
@@ -70,7 +70,7 @@ pub(super) fn log(
     last: Option<(&CommandSpec, Args<'_>)>,
     clock: Clock,
 ) -> Result<(), CommandError> {
-    // Fast path: one command with no other effects. Log its bytes straight from the read buffer.
+    // Fast path: a single command with nothing else to log. Log its bytes directly from the read buffer.
     if let (Some((_, args)), Some(slot)) = (last, slot)
         && effects.changes > 0
         && !effects.explicit
@@ -99,7 +99,7 @@ pub(super) fn log(
     }
 }
 
-/// Appends the effects of a command or transaction that may have changed several slots.
+/// Logs the writes of a command or transaction that may have changed several slots.
 fn log_parts(node: &Node, effects: &mut PendingEffects) -> Result<(), CommandError> {
     if std::mem::take(&mut effects.voids_caches) {
         node.keyspace.trackers.invalidate_all();

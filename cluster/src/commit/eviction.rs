@@ -3,8 +3,9 @@
 //! As in Redis, victims are chosen by sampling: a few random keys from across the node are compared, and the
 //! policy's best candidate is evicted. Every eviction is logged as a deletion.
 //!
-//! SIEVE does not sample. Each partition has its own queue and hand. Partitions are picked in proportion to
-//! the keys ahead of their hands, so all hands finish together, as if there were a single queue.
+//! SIEVE does not use sampling. Each partition has its own queue and eviction cursor (the "hand"). Partitions
+//! are picked in proportion to the number of keys left to scan, so all cursors finish a pass together, as if
+//! there were a single queue.
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::time::Instant;
@@ -14,7 +15,7 @@ use shared::slot::Slot;
 use crate::command::pending_effects::PendingEffects;
 use crate::commit;
 use crate::config::Config;
-use crate::config::validated::{EvictBy, EvictionPolicy};
+use crate::config::validated::{EvictionCriterion, EvictionPolicy};
 use crate::keyspace::Partition;
 use crate::keyspace::clock::{self, Lfu};
 use crate::keyspace::entry::{KeyEntry, NEVER};
@@ -25,16 +26,18 @@ use crate::node::Node;
 /// Bytes per entry in a slot table, including its share of free positions.
 pub const TABLE_ENTRY_BYTES: usize = 26;
 
-/// Maximum evictions per request batch. Enough to free more than a batch adds, while bounding latency.
+/// Maximum number of evictions per request batch. High enough to free more memory than a batch allocates, but
+/// low enough to bound latency.
 const EVICTIONS_PER_BATCH: usize = 1_024;
 
-/// Failed attempts before concluding that no key is evictable.
+/// Number of failed attempts after which no key is considered evictable.
 const FRUITLESS_MAX: usize = 64;
 
 /// Keys checked per sample when only keys with an expiry can be evicted.
 const TRIES_PER_SAMPLE: usize = 8;
 
-/// Maximum SIEVE hand steps per eviction. After this many visited keys, a random one is evicted.
+/// Maximum number of keys that SIEVE examines per eviction. If all of them are marked as visited, a random
+/// key is evicted instead.
 const SIEVE_STEPS_MAX: usize = 256;
 
 /// Dataset size in bytes. Never 0, so `maxmemory 1` rejects even the first write, as in Redis.
@@ -55,7 +58,7 @@ pub fn evict_until_under_limit(
     let policy = config.maxmemory_policy;
     let lfu = Lfu { log_factor: config.lfu_log_factor, decay_min: config.lfu_decay_min };
     let (mut evicted, mut fruitless) = (0, 0);
-    let (mut candidates, mut ahead) = (Candidates::default(), Candidates::default());
+    let (mut candidates, mut ahead) = (EvictionCandidates::default(), EvictionCandidates::default());
     let mut began = None;
     let room = loop {
         // Recompute the partition totals only occasionally. Being off by a few keys is fine.
@@ -64,22 +67,25 @@ pub fn evict_until_under_limit(
                 break true;
             }
             began.get_or_insert_with(Instant::now);
-            candidates = Candidates::count(node, policy);
+            candidates = EvictionCandidates::count(node, policy);
         }
-        if policy.by == EvictBy::Nothing || evicted >= EVICTIONS_PER_BATCH || fruitless > FRUITLESS_MAX {
+        if policy.by == EvictionCriterion::Nothing
+            || evicted >= EVICTIONS_PER_BATCH
+            || fruitless > FRUITLESS_MAX
+        {
             break evicted >= EVICTIONS_PER_BATCH;
         }
-        if policy.by == EvictBy::Sieve && evict_by_sieve(node, &mut ahead, effects) {
+        if policy.by == EvictionCriterion::Sieve && evict_by_sieve(node, &mut ahead, effects) {
             evicted += 1;
             continue;
         }
         let rank = |entry: &KeyEntry| rank(entry, policy, lfu, now_ms);
         match pick_victim(node, &candidates, policy, config.maxmemory_samples, effects, rank) {
             Some(key) if commit::evict(node, effects, Slot::for_key(&key), &key) => evicted += 1,
-            // The counted keys are gone, or the sample found none.
+            // The candidate keys were removed after being counted, or sampling did not find any.
             _ => {
                 fruitless += 1;
-                candidates = Candidates::count(node, policy);
+                candidates = EvictionCandidates::count(node, policy);
             }
         }
     };
@@ -90,10 +96,10 @@ pub fn evict_until_under_limit(
     room
 }
 
-/// Advances the SIEVE hands until a key is evicted. Returns false if the queues are not built yet, or there
-/// were too many visited keys in a row. `ahead` is the last count of keys ahead of the hands.
-fn evict_by_sieve(node: &Node, ahead: &mut Candidates, effects: &mut PendingEffects) -> bool {
-    let count = || Candidates::count_by(node, |stats| stats.sieve_len().1);
+/// Advances the SIEVE cursors until a key is evicted. Returns false if the queues are not built yet, or if
+/// too many consecutive keys were marked as visited. `ahead` is the most recent count of keys left to scan.
+fn evict_by_sieve(node: &Node, ahead: &mut EvictionCandidates, effects: &mut PendingEffects) -> bool {
+    let count = || EvictionCandidates::count_by(node, |stats| stats.sieve_len().1);
     for _ in 0..SIEVE_STEPS_MAX {
         let drawn = ahead.draw(&mut effects.rng).map(|index| node.keyspace.lock(index));
         let Some(mut partition) = drawn.filter(|partition| partition.sieve_len().1 > 0) else {
@@ -120,20 +126,23 @@ fn evict_by_sieve(node: &Node, ahead: &mut Candidates, effects: &mut PendingEffe
 
 /// Cumulative evictable key counts by partition. A random number up to the total selects a partition.
 #[derive(Default)]
-struct Candidates(Vec<usize>);
+struct EvictionCandidates(Vec<usize>);
 
-impl Candidates {
-    fn count(node: &Node, policy: EvictionPolicy) -> Candidates {
-        Candidates::count_by(node, |stats| if policy.volatile { stats.volatile() } else { stats.keys() })
+impl EvictionCandidates {
+    fn count(node: &Node, policy: EvictionPolicy) -> EvictionCandidates {
+        EvictionCandidates::count_by(
+            node,
+            |stats| if policy.volatile { stats.volatile() } else { stats.keys() },
+        )
     }
 
-    fn count_by(node: &Node, keys: impl Fn(&PartitionStats) -> usize) -> Candidates {
+    fn count_by(node: &Node, keys: impl Fn(&PartitionStats) -> usize) -> EvictionCandidates {
         let mut sum = 0;
         let up_to = node.keyspace.stats().map(|stats| {
             sum += keys(stats);
             sum
         });
-        Candidates(up_to.collect())
+        EvictionCandidates(up_to.collect())
     }
 
     fn is_empty(&self) -> bool {
@@ -148,26 +157,27 @@ impl Candidates {
     }
 }
 
-/// An entry's eviction rank. Highest goes first.
+/// Returns an entry's eviction rank. Entries with the highest rank are evicted first.
 fn rank(entry: &KeyEntry, policy: EvictionPolicy, lfu: Lfu, now_ms: u64) -> u64 {
     match policy.by {
-        EvictBy::Nothing | EvictBy::Random | EvictBy::Sieve => 0,
-        EvictBy::Lru => u64::from(clock::idle_s(entry.clock(), now_ms)),
-        EvictBy::Lfu => u64::from(u32::MAX - lfu.frequency(entry.clock(), now_ms)),
-        EvictBy::Ttl => u64::MAX - entry.expiry(),
+        EvictionCriterion::Nothing | EvictionCriterion::Random | EvictionCriterion::Sieve => 0,
+        EvictionCriterion::Lru => u64::from(clock::idle_s(entry.clock(), now_ms)),
+        EvictionCriterion::Lfu => u64::from(u32::MAX - lfu.frequency(entry.clock(), now_ms)),
+        EvictionCriterion::Ttl => u64::MAX - entry.expiry(),
     }
 }
 
 /// Samples random keys and returns the highest-ranked one.
 fn pick_victim(
     node: &Node,
-    candidates: &Candidates,
+    candidates: &EvictionCandidates,
     policy: EvictionPolicy,
     samples: usize,
     effects: &mut PendingEffects,
     rank: impl Fn(&KeyEntry) -> u64,
 ) -> Option<Box<[u8]>> {
-    let samples = if matches!(policy.by, EvictBy::Random | EvictBy::Sieve) { 1 } else { samples };
+    let samples =
+        if matches!(policy.by, EvictionCriterion::Random | EvictionCriterion::Sieve) { 1 } else { samples };
     let mut best: Option<(u64, Box<[u8]>)> = None;
     for _ in 0..samples {
         let partition = node.keyspace.lock(candidates.draw(&mut effects.rng)?);
@@ -194,15 +204,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn partitions_are_drawn_in_proportion_to_candidates() {
+    fn partition_sampling_is_weighted_by_candidate_count() {
         // Partition 1 has 3 candidates, partition 4 has 1, and the others have none.
-        let candidates = Candidates(vec![0, 3, 3, 3, 4, 4]);
+        let candidates = EvictionCandidates(vec![0, 3, 3, 3, 4, 4]);
         let mut rng = Rng::from_seed(1);
         let mut drawn = [0; 6];
         (0..4_000).filter_map(|_| candidates.draw(&mut rng)).for_each(|partition| drawn[partition] += 1);
         assert_eq!(drawn[1] + drawn[4], 4_000, "{drawn:?}");
         assert!((2_800..3_200).contains(&drawn[1]), "{drawn:?}");
-        assert_eq!(Candidates(vec![0, 0]).draw(&mut rng), None);
-        assert_eq!(Candidates::default().draw(&mut rng), None);
+        assert_eq!(EvictionCandidates(vec![0, 0]).draw(&mut rng), None);
+        assert_eq!(EvictionCandidates::default().draw(&mut rng), None);
     }
 }

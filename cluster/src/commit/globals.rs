@@ -1,12 +1,12 @@
-//! Updates to globals, the values that belong to no slot.
+//! Updates to globals, which are values not associated with any slot.
 
 use crate::command::CommandError;
 use crate::command::pending_effects::PendingEffects;
 use crate::keyspace::globals::{GLOBAL_BYTES_MAX, Global};
 use crate::node::Node;
 
-/// Replaces a global with the result of `change`, and logs it if it differs. The caller may hold partition
-/// locks, but `change` must not take any.
+/// Replaces a global with the result of `change`, and logs the new value if it differs. The caller may hold
+/// partition locks, but `change` must not acquire any.
 ///
 /// # Errors
 ///

@@ -21,15 +21,16 @@ use crate::node::Node;
 use crate::rdb::file::{Snapshot, quoted};
 use crate::rdb::libraries;
 
-/// The time used for most commands, in Unix milliseconds. Precedes every expiry; 0 would mean replay.
+/// The timestamp used for most imported commands, in Unix milliseconds. It is earlier than any expiry, but
+/// nonzero because 0 indicates log replay.
 const EARLIEST_MS: u64 = 1;
 
 /// A queued command from the source.
 struct ImportCommand {
-    /// Its table row, if it is a key command.
+    /// The command table entry, if this is a key command.
     command: Option<&'static KeysCommand>,
     database: Database,
-    /// The request, with stored keys.
+    /// The request, with key names converted to their stored form.
     request: OwnedRequest,
 }
 
@@ -130,7 +131,8 @@ impl<'n> Import<'n> {
     ///
     /// # Errors
     ///
-    /// This node lacks the command or its database, the command fails, or the log rejects its effects.
+    /// The command or its database does not exist on this node, the command fails, or its writes cannot be
+    /// logged.
     pub fn apply_command(&mut self, args: Args<'_>) -> Result<(), String> {
         match &args.at(0).to_ascii_lowercase()[..] {
             b"ping" | b"replconf" => {}
@@ -212,7 +214,8 @@ impl<'n> Import<'n> {
                     &mut Reply::new(&mut Vec::new(), Protocol::Resp2),
                 )
                 .map_err(|error| step.describe_error(&error))?;
-            // Otherwise, eviction would consider the keys as old as the command's clock.
+            // Otherwise, eviction would treat the command's artificial timestamp as the keys' last access
+            // time.
             for_each_entry(command, &args, &mut running.locks, |entry| entry.set_clock(used_now));
             Ok(())
         });
@@ -327,8 +330,8 @@ fn route(steps: &[ImportCommand]) -> Option<Route> {
     Some(if slots.len() > 1 { Route::Several(partitions) } else { Route::Slot(*slots.first()?) })
 }
 
-/// Returns true if a command stores the current time, or one relative to it. Since Redis 7, only RESTORE and
-/// consumer group commands arrive in that form.
+/// Returns true if a command stores the current time or a time relative to it. Since Redis 7, only RESTORE
+/// and consumer group commands are propagated this way.
 fn needs_time(command: &KeysCommand, args: &Args<'_>) -> bool {
     let has = |from: usize, option: &str| (from..args.len()).any(|at| args.is(at, option));
     match command.spec.name {
@@ -340,7 +343,7 @@ fn needs_time(command: &KeysCommand, args: &Args<'_>) -> bool {
     }
 }
 
-/// Returns the current time, or the last moment before any of the command's keys expired.
+/// Returns the current time or the earliest expiry among the command's keys, whichever is earlier.
 fn time_for(command: &KeysCommand, args: &Args<'_>, locks: &mut dyn Partitions) -> u64 {
     let mut now_ms = time::now_ms();
     for_each_entry(command, args, locks, |entry| now_ms = now_ms.min(entry.expiry()));

@@ -1,9 +1,9 @@
 //! Slot migration (Redis Cluster specification, live resharding). Decides, under the key lock, which commands
 //! can run here, and handles keys in transit to another node.
 //!
-//! Redis blocks everything while it moves a key. We keep serving other clients, so each partition tracks its
-//! keys in transit. In a migrating slot, clients that access such a key wait until it arrives, and are then
-//! redirected.
+//! Redis blocks all clients while it migrates a key. We keep serving other clients, so each partition tracks
+//! which keys are in transit. In a migrating slot, a client that accesses an in-transit key waits for the
+//! transfer to finish and is then redirected.
 
 use shared::slot::Slot;
 
@@ -28,7 +28,7 @@ const ROUTED: ClientFlags = ClientFlags { asking: true, readonly: true };
 pub(super) enum Decision {
     /// The command may run.
     Run,
-    /// This key is in transit to another node. The client waits until it arrives.
+    /// This key is being transferred to another node. The client waits for the transfer to finish.
     WaitForKey(Box<[u8]>),
 }
 
@@ -118,8 +118,8 @@ fn check_whole_slot(
     Ok(())
 }
 
-/// Checks whether a command queued after MULTI can run here. It is rejected now rather than at EXEC, or waits
-/// for a key in transit.
+/// Checks whether a command queued after MULTI can run on this node. Any rejection, or wait for a key in
+/// transit, happens at queue time rather than at EXEC.
 ///
 /// # Errors
 ///
@@ -172,8 +172,9 @@ pub(super) fn may_run_all<'q>(
     }
 }
 
-/// Holds the reply until the slot's state in `nodes.conf` is on disk, because ASK and ASKING rely on it.
-/// Called once the reply is known, since the state is recorded before any reply can depend on it.
+/// Delays the reply until the slot's migration state has been synced to `nodes.conf`, because ASK and ASKING
+/// rely on that state. Called after the reply is determined, since the state is always recorded before a
+/// reply can depend on it.
 fn require_durable_migration(
     node: &Node,
     effects: &mut PendingEffects,
@@ -187,9 +188,9 @@ fn require_durable_migration(
     decision
 }
 
-/// Records a change in a slot that may be migrating. A removed key results in ASK, which must not be sent
-/// until every electable replica knows the key is gone. Importing slots need no record, because they never
-/// redirect. Called under the lock, after the change is logged.
+/// Records a change in a slot that may be migrating. Accessing a removed key results in ASK, which must not
+/// be sent until the removal has reached every electable replica. Importing slots need no record, because
+/// they never redirect. Called under the lock, after the change is logged.
 #[inline]
 pub(super) fn record_change(node: &Node, slot: Slot) {
     if !node.view.is_mine(slot) && !matches!(node.view.owner(slot), Ownership::Importing { .. }) {
@@ -197,16 +198,16 @@ pub(super) fn record_change(node: &Node, slot: Slot) {
     }
 }
 
-/// Keys in transit to another node. On drop, keys that have not arrived stay here, and clients waiting for
-/// them retry.
-pub struct KeysInTransit<'s> {
+/// A guard for keys being transferred to another node. On drop, untransferred keys remain on this node, and
+/// clients waiting for them retry.
+pub struct InFlightKeys<'s> {
     node: &'s Node,
     effects: PendingEffects,
-    keys: Vec<KeyInTransit>,
+    keys: Vec<InFlightKey>,
 }
 
 /// A key in transit to another node.
-pub struct KeyInTransit {
+pub struct InFlightKey {
     /// The stored key.
     pub key: Box<[u8]>,
     /// The value in RESTORE format.
@@ -215,14 +216,13 @@ pub struct KeyInTransit {
     pub ttl_ms: u64,
 }
 
-impl<'s> KeysInTransit<'s> {
+impl<'s> InFlightKeys<'s> {
     /// Starts transferring the keys that exist.
     ///
     /// # Errors
     /// One of the keys is already in transit.
-    pub fn begin(node: &'s Node, keys: &[&[u8]], now_ms: u64) -> Result<KeysInTransit<'s>, CommandError> {
-        let mut keys_in_transit =
-            KeysInTransit { node, effects: PendingEffects::default(), keys: Vec::new() };
+    pub fn begin(node: &'s Node, keys: &[&[u8]], now_ms: u64) -> Result<InFlightKeys<'s>, CommandError> {
+        let mut keys_in_transit = InFlightKeys { node, effects: PendingEffects::default(), keys: Vec::new() };
         for &key in keys {
             if keys_in_transit.keys.iter().any(|other| *other.key == *key) {
                 continue;
@@ -240,17 +240,17 @@ impl<'s> KeysInTransit<'s> {
             };
             let (key, dump) = (Box::from(key), rdb::dump(entry));
             partition.in_transit.push(Box::clone(&key));
-            keys_in_transit.keys.push(KeyInTransit { key, dump, ttl_ms });
+            keys_in_transit.keys.push(InFlightKey { key, dump, ttl_ms });
         }
         Ok(keys_in_transit)
     }
 
     /// Returns the keys in transit.
-    pub fn keys(&self) -> &[KeyInTransit] {
+    pub fn keys(&self) -> &[InFlightKey] {
         &self.keys
     }
 
-    /// Finishes transferring the first key. Removes it locally only if it arrived.
+    /// Finishes transferring the first key. The key is removed locally only if the target received it.
     ///
     /// # Errors
     /// The key is kept if it changed after being sent (only possible in a non-migrating slot), or if this
@@ -259,7 +259,7 @@ impl<'s> KeysInTransit<'s> {
         if self.keys.is_empty() {
             return Ok(());
         }
-        let KeyInTransit { key, dump, .. } = self.keys.remove(0);
+        let InFlightKey { key, dump, .. } = self.keys.remove(0);
         let slot = Slot::for_key(&key);
         let mut partition = self.node.keyspace.lock(slot.partition());
         let position = partition.find(slot, &key);
@@ -287,9 +287,9 @@ impl<'s> KeysInTransit<'s> {
     }
 }
 
-impl Drop for KeysInTransit<'_> {
+impl Drop for InFlightKeys<'_> {
     fn drop(&mut self) {
-        for KeyInTransit { key, .. } in &self.keys {
+        for InFlightKey { key, .. } in &self.keys {
             end_transit(&mut self.node.keyspace.lock(Slot::for_key(key).partition()), key);
         }
         self.node.slot_migrations.settled.send_replace(());

@@ -1,17 +1,17 @@
-//! The single write path. Runs commands under the required locks, and totally orders their effects within
-//! each slot.
+//! The single write path. Runs commands under the required locks, and guarantees a total order of writes
+//! within each slot.
 //!
-//! Everything happens under the lock: the handler modifies the keyspace, the effect is appended to the log,
-//! and then clients blocked on a changed key are served and their effects appended. A transaction does the
-//! same with several handlers and one log write.
+//! Everything happens under the lock: the handler modifies the keyspace, the write is appended to the log,
+//! and then clients blocked on a changed key are served and their writes are logged too. A transaction does
+//! the same with several handlers and a single log append.
 //!
 //! # Layout
 //!
 //! - [`route`]: finds the locks for a request, and checks that this node serves its slot.
-//! - [`effects`]: appends effects to the log; [`blocked`]: clients blocked on keys.
+//! - [`effects`]: appends writes to the log; [`blocked`]: clients blocked on keys.
 //! - [`migration`]: slot and key migration.
 //! - [`undeclared`]: keys that a script specifies at run time.
-//! - [`globals`]: values that belong to no slot.
+//! - [`globals`]: values not associated with any slot.
 //! - [`import`]: snapshots and commands from Redis or Valkey.
 //! - [`removal`]: automatic key removal; [`eviction`]: removes keys when over the memory limit.
 
@@ -29,7 +29,7 @@ use shared::slot::Slot;
 
 pub use self::blocked::{KeyWait, dequeue, is_stream_deleted};
 pub use self::globals::change_global;
-pub use self::migration::{KeyInTransit, KeysInTransit, check_queued, redirect_blocked};
+pub use self::migration::{InFlightKey, InFlightKeys, check_queued, redirect_blocked};
 pub use self::removal::{clear_slot, evict, expire_key, remove_all_keys, remove_expired, remove_slot_keys};
 
 use self::blocked::enqueue;
@@ -58,8 +58,8 @@ pub enum CommandOutcome {
 ///
 /// # Errors
 ///
-/// The handler fails, the command is not allowed on this replica or during slot migration, or the log rejects
-/// its effects.
+/// The handler fails, the command is not allowed on this replica or during slot migration, or its writes
+/// cannot be logged.
 pub fn run(
     node: &Node,
     effects: &mut PendingEffects,
@@ -119,8 +119,8 @@ pub fn run(
 ///
 /// # Errors
 ///
-/// A command is not allowed on this replica or during slot migration, or the log rejects the effects. Errors
-/// from individual commands are left to `each`.
+/// A command is not allowed on this replica or during slot migration, or the writes cannot be logged. Errors
+/// from individual commands are handled by `each`.
 pub fn run_all<'q>(
     node: &Node,
     effects: &mut PendingEffects,
@@ -168,7 +168,7 @@ pub struct Transaction<'t> {
 }
 
 impl Transaction<'_> {
-    /// Selects the database for subsequent commands. Their keys must have its prefix.
+    /// Selects the database for subsequent commands, whose keys must include that database's prefix.
     pub fn select(&mut self, database: Database) {
         self.clock.database = database;
     }
@@ -224,7 +224,7 @@ impl Transaction<'_> {
 #[inline]
 fn sample(node: &Node, effects: &mut PendingEffects, (spec, args): (&CommandSpec, &Args<'_>), clock: Clock) {
     let ratio = clock.hot_keys_ratio;
-    // A fixed stride would always miss the same command in a client's loop.
+    // Sampling at a fixed interval could consistently miss a command that a client sends in a loop.
     if ratio != 0
         && effects.rng.below(ratio.into()) == 0
         && spec.flags & (flag::CHANNEL_KEYS | flag::WHOLE_SLOT) == 0
@@ -233,7 +233,8 @@ fn sample(node: &Node, effects: &mut PendingEffects, (spec, args): (&CommandSpec
     }
 }
 
-/// Returns true for PFCOUNT while the log rejects writes. It must still reply, but cannot cache its result.
+/// Returns true if the command is PFCOUNT and the log is rejecting writes. PFCOUNT must still reply, but
+/// cannot cache its result.
 #[inline]
 fn cannot_cache(node: &Node, spec: &CommandSpec) -> bool {
     spec.group == CommandGroup::HyperLogLog && node.log.check().is_err()
@@ -261,8 +262,8 @@ fn slot_of(route: &Route) -> Option<Slot> {
     if let Route::Slot(slot) = route { Some(*slot) } else { None }
 }
 
-/// Logs the effects, serves blocked clients, and then publishes messages, so a change is always visible by
-/// the time its message arrives. The lock is still held, so messages are ordered per slot.
+/// Logs the writes, serves blocked clients, and then publishes messages, so a change is always visible by the
+/// time its message arrives. The lock is still held, so messages are ordered per slot.
 #[inline]
 fn finish(
     node: &Node,
@@ -283,7 +284,7 @@ fn finish(
         effects.keyspace_events.publish(clock.notify, &node.pubsub);
     }
     if !effects.served.is_empty() {
-        // Only now do we know which generation holds the served clients' writes.
+        // The log generation that contains the unblocked clients' writes is not known until this point.
         let generation = effects.appended.map(|appended| appended.generation);
         for (client, reply) in effects.served.drain(..) {
             client.wake(WakeReason::Served { reply, generation });

@@ -22,7 +22,7 @@ pub fn remove_expired(
     limit: usize,
 ) -> bool {
     let mut partition = node.keyspace.lock(index);
-    // The primary removes them and replicates the removal.
+    // Replicas do not expire keys themselves; the primary replicates the removals.
     if node.replication.is_replica() {
         return false;
     }
@@ -77,7 +77,7 @@ fn expire_fields(
     count
 }
 
-/// Removes a key if it has expired, or else its expired fields, and logs the removal.
+/// Removes a key if it has expired; otherwise, removes its expired hash fields. Logs the removal.
 pub fn expire_key(node: &Node, effects: &mut PendingEffects, key: &[u8], now_ms: u64) {
     let slot = Slot::for_key(key);
     let mut partition = node.keyspace.lock(slot.partition());
@@ -161,8 +161,8 @@ pub(super) fn report_removal(
     effects.start(false);
     effects.encode(&[b"DEL", key]);
     if let Err(error) = node.log.append(slot, &effects.payload) {
-        // No client is waiting for a reply here. If the store is closed for writes, clients find out from
-        // their own writes.
+        // No client is waiting for a reply here. If the store is rejecting writes, clients will receive an
+        // error on their next write.
         tracing::debug!(%error, "cannot log the removal of a key");
     }
     super::migration::record_change(node, slot);

@@ -1,4 +1,5 @@
-//! Keys that a script specifies at run time. They were not checked when its transaction began.
+//! Checks for keys that a script specifies at run time, which could not be checked when the transaction
+//! began.
 
 use shared::slot::Slot;
 
@@ -19,8 +20,8 @@ impl Transaction<'_> {
         !matches!(&self.locks, PartitionLocks::Growing(_, locked, _) if locked.is_empty())
     }
 
-    /// Takes a lock for a route the transaction is allowed to use. A node role read after this remains valid
-    /// until the effects are logged.
+    /// Acquires the lock for a route that the transaction is allowed to use. If the node's role is read after
+    /// this call, it remains valid until the writes are logged.
     pub fn lock_route(&mut self, route: &Route) {
         self.locks.partition(match route {
             Route::Slot(slot) => slot.partition(),
@@ -37,7 +38,7 @@ impl Transaction<'_> {
     ///
     /// # Errors
     ///
-    /// The redirection or rejection a client would get.
+    /// Returns the same redirection or error that a client would receive.
     pub fn check_keys_local(
         &mut self,
         slot: Slot,
@@ -59,7 +60,8 @@ impl Transaction<'_> {
         self.clock.keeps_expired = false;
     }
 
-    /// Releases on-demand locks if there are no effects yet. The caller must exclude other writers.
+    /// Releases locks acquired on demand, provided that nothing has been written yet. The caller must prevent
+    /// concurrent writes.
     pub fn release(&mut self) {
         if let PartitionLocks::Growing(_, locked, order) = &mut self.locks
             && self.effects.payload.is_empty()

@@ -1,13 +1,14 @@
 //! Consistency levels, requested by a client or defaulted from the `consistency` setting.
 
-/// Which copies must have the data before a key command replies (CLIENT CONSISTENCY).
+/// Which nodes must have the data before a key command replies (CLIENT CONSISTENCY).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Consistency {
     /// Only this node, as in Redis. A failover may lose the data.
     #[default]
     One,
-    /// All electable copies, so no failover loses the data. After a read arrives, they must confirm that this
-    /// node is their primary and that they have the data it returns, which makes reads linearizable.
+    /// All electable replicas, so the data survives any failover. For each read, the replicas must confirm,
+    /// after the request arrives, that this node is still their primary and that they have the data being
+    /// returned. This makes reads linearizable.
     Quorum,
     /// All replicas of the shard.
     All,

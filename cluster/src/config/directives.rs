@@ -10,7 +10,7 @@ use super::settings::RawSettings;
 /// Maximum `include` depth. Catches files that include themselves.
 const INCLUDE_NESTING_MAX: usize = 16;
 
-/// The location reported for options.
+/// The location shown in error messages for command-line options.
 const COMMAND_LINE: &str = "command line";
 
 /// A raw, unvalidated setting.
@@ -84,8 +84,8 @@ pub fn load(args: impl Iterator<Item = String>) -> Result<RawSettings, ConfigErr
     Ok(settings)
 }
 
-/// Enables the log if a file disables it and relies on snapshots, as Debian's redis.conf does. Redis takes
-/// snapshots unless given `save ""`, but this node never does.
+/// Enables the append-only log if a config file disables it in favor of snapshots, as Debian's redis.conf
+/// does. Redis takes snapshots unless configured with `save ""`, but this server never takes them.
 fn enable_log_instead_of_snapshots(
     directives: &[Directive],
     settings: &mut RawSettings,
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn option_values_extend_to_next_option() {
+    fn option_consumes_arguments_until_next_option() {
         let settings =
             load(words("--port 7000 --bind 127.0.0.1 ::1 --maxmemory 1kb --save  --appendonly YES")).unwrap();
         assert_eq!(settings.get("port"), Some("7000"));

@@ -33,8 +33,8 @@ pub enum SettingKind {
 const CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
 
 impl SettingKind {
-    /// Returns the canonical form of these words. Kinds that allow partial updates keep the rest of the
-    /// previous value, `before`.
+    /// Returns the canonical form of a value. For settings that allow partial updates, unspecified parts are
+    /// taken from the previous value, `before`.
     ///
     /// # Errors
     ///

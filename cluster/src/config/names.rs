@@ -39,8 +39,8 @@ pub enum SupportLevel {
     /// Fixed at the default, for the given reason. Ignoring another value is harmless, so startup only warns,
     /// which keeps redis-server configurations working. CONFIG SET rejects the value.
     Idle(&'static str),
-    /// Fixed at the default, for the given reason. Relying on another value could risk data or security, so
-    /// it is always rejected.
+    /// Fixed at the default, for the given reason. Other values are always rejected, because ignoring them
+    /// could compromise data or security.
     Missing(&'static str),
 }
 
@@ -142,7 +142,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("cluster-announce-client-port", Int(0, 65_535), "0", Live, Missing(ONE_ADDRESS)),
     SettingSpec("cluster-announce-client-tls-port", Int(0, 65_535), "0", Live, Missing(ONE_ADDRESS)),
     SettingSpec("cluster-announce-hostname", Text, "", Live, Works),
-    SettingSpec("cluster-announce-human-nodename", Text, "", Live, Tuning("the log names nodes by their ids")),
+    SettingSpec("cluster-announce-human-nodename", Text, "", Live, Tuning("nodes are logged by id")),
     SettingSpec("cluster-announce-ip", Text, "", Live, Works),
     SettingSpec("cluster-announce-port", Int(0, 65_535), "0", Live, Works),
     SettingSpec("cluster-announce-tls-port", Int(0, 65_535), "0", Live, Works),

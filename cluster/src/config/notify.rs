@@ -23,7 +23,7 @@ pub enum Class {
     Evicted = 1 << 7,
     /// Streams.
     Stream = 1 << 8,
-    /// Module types. This node has none.
+    /// Module key types, which this server does not support.
     Module = 1 << 9,
     /// New keys.
     New = 1 << 10,

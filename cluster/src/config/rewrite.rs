@@ -16,7 +16,7 @@ pub fn rewrite_contents(old: &str, settings: &RawSettings) -> String {
     let mut written = Vec::new();
     for line in old.lines() {
         let name = line.split_whitespace().next().unwrap_or_default().to_lowercase();
-        // Preserve ignored settings, since the original server may need them.
+        // Preserve ignored settings, since the server that this file was written for may still need them.
         let is_done = |index: &usize| !matches!(ROWS[*index].4, SupportLevel::Idle(_));
         match names::index(&name).filter(is_done).zip(settings.get(&name)) {
             None => push(&mut new, &[line]),

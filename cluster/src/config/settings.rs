@@ -97,7 +97,7 @@ impl RawSettings {
         self.set_or_ignore(name, words).map(drop)
     }
 
-    /// Sets a value. Returns the reason if it is harmlessly ignored in favor of the default.
+    /// Sets a value. If the value can be safely ignored and the default is kept instead, returns the reason.
     fn set_or_ignore(&mut self, name: &str, words: &[&str]) -> Result<Option<Reason>, String> {
         let index = names::index(name).ok_or(match name {
             "loadmodule" => "this server cannot load modules",
@@ -129,7 +129,8 @@ impl RawSettings {
             names::index(name).ok_or_else(|| SetError::Unknown(name.clone()))?;
         }
         for (number, (name, value)) in pairs.iter().enumerate() {
-            // Tools set values without checking first, so setting the current value is not a change.
+            // Admin tools often set values unconditionally, so setting the current value again does not count
+            // as a change.
             let is_allowed = |index: usize| {
                 let (row, now) = (&ROWS[index], &self.texts[index]);
                 row.3 == Mutability::Live || row.1.canonical(&[value], now).is_ok_and(|text| text == *now)
@@ -208,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn aliases_share_one_value() {
+    fn aliases_refer_to_the_same_setting() {
         let mut settings = RawSettings::default();
         settings.put("slave-priority", &["7"]).unwrap();
         assert_eq!(settings.get("replica-priority"), Some("7"));

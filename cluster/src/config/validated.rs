@@ -14,7 +14,7 @@ use crate::topology::{Hostname, PrimaryAddress};
 /// Highest port whose bus port (port + 10,000) is still valid.
 const PORT_WITH_BUS_MAX: u16 = 55_535;
 
-/// Maximum wait for a peer, in node timeouts.
+/// Maximum time to wait for a peer, as a multiple of the node timeout.
 const PEER_TIMEOUTS: u64 = 2;
 
 /// The log's fsync policy.
@@ -34,12 +34,12 @@ pub struct EvictionPolicy {
     /// True if only keys with an expiry can be evicted.
     pub volatile: bool,
     /// The eviction criterion.
-    pub by: EvictBy,
+    pub by: EvictionCriterion,
 }
 
 /// The criterion for choosing a key to evict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EvictBy {
+pub enum EvictionCriterion {
     /// No eviction: writes are rejected.
     Nothing,
     /// The least recently used key.
@@ -117,7 +117,7 @@ pub struct Config {
     pub protected_mode: bool,
     /// The node's data directory.
     pub dir: PathBuf,
-    /// True if the node logs effects to disk.
+    /// True if the node logs writes to disk.
     pub appendonly: bool,
     /// Name of the log directory within `dir`.
     pub appenddirname: String,
@@ -133,7 +133,8 @@ pub struct Config {
     pub rewrite_percentage: u64,
     /// Minimum log size for a rewrite, in bytes.
     pub rewrite_min_bytes: u64,
-    /// True to truncate and load a log with a torn tail. Otherwise startup fails.
+    /// If true, a log that ends in a partially written record is truncated and loaded. Otherwise, startup
+    /// fails.
     pub load_truncated: bool,
     /// True if the node is part of a cluster.
     pub cluster_enabled: bool,
@@ -153,7 +154,7 @@ pub struct Config {
     pub cluster_replica_no_failover: bool,
     /// True if this replica can migrate to a primary that has lost all its replicas.
     pub cluster_allow_replica_migration: bool,
-    /// Replicas that the old primary must retain when this one migrates.
+    /// Minimum number of replicas that a primary must retain for this replica to migrate away from it.
     pub cluster_migration_barrier: usize,
     /// True if sharded channels work while the cluster is down.
     pub cluster_allow_pubsubshard_when_down: bool,
@@ -205,7 +206,7 @@ pub struct Config {
     pub lfu_decay_min: u32,
     /// One in this many commands is sampled for hot keys; 0 disables sampling.
     pub hot_keys_ratio: u32,
-    /// Maximum keys tracked by CLIENT TRACKING; 0 applies only the built-in limit.
+    /// Maximum number of keys tracked by CLIENT TRACKING; 0 applies only the built-in limit.
     pub tracked_keys_max: usize,
     /// Seconds after which an idle client is disconnected; 0 means never.
     pub timeout_s: u64,
@@ -251,9 +252,10 @@ pub struct Config {
     pub repl_timeout_s: u64,
     /// Minimum interval between full comparisons of a replica with its primary, in seconds; 0 disables them.
     pub repl_digest_period_s: u64,
-    /// Replicas that must be connected for the node to accept writes; 0 means none.
+    /// Minimum number of connected replicas required to accept writes; 0 disables the check.
     pub min_replicas_to_write: usize,
-    /// Maximum time since those replicas last responded, in seconds.
+    /// Maximum time in seconds since a replica's last response for it to count toward
+    /// `min_replicas_to_write`.
     pub min_replicas_max_lag_s: u64,
 }
 
@@ -261,7 +263,8 @@ pub struct Config {
 type InvalidSetting = (&'static str, String);
 
 impl Config {
-    /// Maximum wait for peers. By then, an unresponsive node has failed or left the in-sync set.
+    /// Maximum time to wait for a peer. After this long, an unresponsive node has been marked as failed or
+    /// removed from the in-sync set.
     pub fn peer_timeout(&self) -> Duration {
         Duration::from_millis(PEER_TIMEOUTS.saturating_mul(self.cluster_node_timeout_ms.max(1)))
     }
@@ -450,12 +453,12 @@ fn parse_replicaof(text: &str) -> Result<Option<PrimaryAddress>, (&'static str, 
 impl EvictionPolicy {
     fn from_name(name: &str) -> EvictionPolicy {
         let by = match name.split_once('-').map_or(name, |(_, by)| by) {
-            "lru" => EvictBy::Lru,
-            "lfu" => EvictBy::Lfu,
-            "random" => EvictBy::Random,
-            "sieve" => EvictBy::Sieve,
-            "ttl" => EvictBy::Ttl,
-            _ => EvictBy::Nothing,
+            "lru" => EvictionCriterion::Lru,
+            "lfu" => EvictionCriterion::Lfu,
+            "random" => EvictionCriterion::Random,
+            "sieve" => EvictionCriterion::Sieve,
+            "ttl" => EvictionCriterion::Ttl,
+            _ => EvictionCriterion::Nothing,
         };
         EvictionPolicy { volatile: name.starts_with("volatile"), by }
     }
@@ -485,7 +488,7 @@ mod tests {
             OutputLimit { hard_bytes: 2 << 20, soft_bytes: 1 << 20, soft_s: 9 }
         );
         assert_eq!(config.output_limit_normal, OutputLimit { hard_bytes: 0, soft_bytes: 0, soft_s: 0 });
-        assert_eq!(config.maxmemory_policy, EvictionPolicy { volatile: true, by: EvictBy::Lfu });
+        assert_eq!(config.maxmemory_policy, EvictionPolicy { volatile: true, by: EvictionCriterion::Lfu });
         assert_eq!((config.port, config.timeout_s, config.appendonly), (6_379, 0, true));
     }
 
@@ -496,7 +499,7 @@ mod tests {
             ("cluster-announce-ip", &["node.example"]),
             ("cluster-announce-hostname", &["a_b"]),
             ("supervised", &["upstart"]),
-            // Replicas need a log, and there are no snapshots.
+            // Replication requires the log, and snapshots are not supported.
             ("replicaof", &["127.0.0.1", "6379"]),
             ("save", &["3600 1"]),
         ] {

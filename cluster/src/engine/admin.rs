@@ -13,7 +13,7 @@ use super::effect::Effect;
 use super::engine::Engine;
 use super::handshake::random_node_id;
 use crate::keyspace::SlotKeys;
-use crate::topology::{Address, Member, Moment, ShardId, SlotMoves, TransferRole};
+use crate::topology::{Address, Member, MonotonicTime, ShardId, SlotMoves, TransferRole};
 
 /// Time to ignore gossip about a forgotten node, in milliseconds (Redis Cluster specification, FORGET).
 const FORGOTTEN_MS: u64 = 60_000;
@@ -45,7 +45,7 @@ pub enum ClusterAdminError {
     /// SETSLOT MIGRATING or IMPORTING with an unknown node.
     #[error("I don't know about node {0}")]
     Stranger(String),
-    /// SETSLOT NODE would give away a slot whose keys are still here.
+    /// SETSLOT NODE would reassign a slot that still has keys on this node.
     #[error("Can't assign hashslot {0} to a different node while I still hold keys for this hash slot.")]
     HoldsKeys(u16),
     /// REPLICATE with this node's own ID.
@@ -99,7 +99,7 @@ pub enum ClusterAdminError {
     /// The transfer has finished or was rejected.
     #[error("The slot migration has already finished")]
     TransferOver,
-    /// SET-CONFIG-EPOCH on a node that knows other nodes.
+    /// SET-CONFIG-EPOCH on a node that already has peers.
     #[error("The user can assign a config epoch only when the node does not know any other node.")]
     NotAlone,
     /// SET-CONFIG-EPOCH on a node that has an epoch.
@@ -121,7 +121,7 @@ pub enum BumpResult {
 
 impl Engine {
     /// `CLUSTER MEET`: starts a handshake, unless one with this address is in progress.
-    pub fn meet(&mut self, ip: IpAddr, port: u16, bus_port: u16, now: Moment, rng: &mut Rng) {
+    pub fn meet(&mut self, ip: IpAddr, port: u16, bus_port: u16, now: MonotonicTime, rng: &mut Rng) {
         self.begin_handshake(Address { ip: Some(ip), port, tls_port: 0, bus_port }, true, now, rng);
     }
 
@@ -129,7 +129,7 @@ impl Engine {
     ///
     /// # Errors
     /// The ID is unknown or is this node's own.
-    pub fn forget(&mut self, id: NodeId, now: Moment) -> Result<(), ClusterAdminError> {
+    pub fn forget(&mut self, id: NodeId, now: MonotonicTime) -> Result<(), ClusterAdminError> {
         if id == self.topology.my_id() {
             return Err(ClusterAdminError::ForgetMyself);
         }
@@ -140,7 +140,7 @@ impl Engine {
             return Err(ClusterAdminError::ForgetMyPrimary);
         }
         self.forgotten.insert(id, now.after(FORGOTTEN_MS));
-        // The administrator knows that the node was not elected, or is gone for good.
+        // Trust the administrator that the node either lost the election or is permanently gone.
         self.topology.clear_votes(Some(id));
         self.drop_member(id, now);
         Ok(())
@@ -154,7 +154,7 @@ impl Engine {
         &mut self,
         primary: NodeId,
         is_empty: bool,
-        now: Moment,
+        now: MonotonicTime,
         rng: &mut Rng,
     ) -> Result<(), ClusterAdminError> {
         let my_id = self.topology.my_id();
@@ -218,7 +218,8 @@ impl Engine {
             self.topology.moves.end(slot);
         }
         self.drop_claims(slots);
-        // Slots handed to a lost shard stay here with their keys, so an administrator can add them back.
+        // Slots handed off to a shard that no longer exists keep their keys on this node, so an administrator
+        // can add the slots back.
         self.topology.transfers.retain(|_, transfer| {
             if transfer.side == TransferRole::Giving {
                 transfer.slots = transfer.slots.difference(slots);
@@ -241,10 +242,11 @@ impl Engine {
         self.mark_changed();
     }
 
-    /// `CLUSTER SETSLOT slot MIGRATING to`: redirects clients there for keys that are not here.
+    /// `CLUSTER SETSLOT slot MIGRATING to`: requests for keys that are not on this node are redirected to the
+    /// target.
     ///
     /// # Errors
-    /// This node does not own the slot, or does not know the other node.
+    /// This node does not own the slot, or the target node is unknown.
     pub fn migrate_slot(&mut self, slot: Slot, to: NodeId) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         if !self.topology.me().slots().contains(slot) {
@@ -252,7 +254,7 @@ impl Engine {
         }
         self.ensure_not_in_transfer(slot)?;
         self.check_migration_peer(to, ClusterAdminError::Stranger)?;
-        // The migration can be repeated to the same target, or to its successor.
+        // The command can be reissued with the same target, or with the primary that replaced it.
         if !self.migrates_to(slot, to) {
             self.ensure_not_released(slot)?;
         }
@@ -266,7 +268,7 @@ impl Engine {
     /// `CLUSTER SETSLOT slot IMPORTING from`: clients that send ASKING are served.
     ///
     /// # Errors
-    /// This node owns the slot, or does not know the other node.
+    /// This node already owns the slot, or the source node is unknown.
     pub fn import_slot(&mut self, slot: Slot, from: NodeId) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         if self.topology.me().slots().contains(slot) {
@@ -295,13 +297,14 @@ impl Engine {
         Ok(())
     }
 
-    /// `CLUSTER SETSLOT slot NODE to`: completes a migration. `keys` indicates whether any of its keys remain
-    /// here.
+    /// `CLUSTER SETSLOT slot NODE to`: completes a migration. `keys` indicates whether the slot still has
+    /// keys on this node.
     ///
     /// - The old owner releases the slot, but keeps redirecting clients to the new owner until it receives
     ///   that node's claim. Otherwise the slot would be orphaned if the new owner crashed before saving the
     ///   claim.
-    /// - For the same reason, other nodes trust only the claim.
+    /// - For the same reason, other nodes update the slot's owner only when they receive the new owner's
+    ///   claim.
     /// - The node that imported the slot claims it ([`Engine::claim_imported`]).
     ///
     /// # Errors
@@ -373,7 +376,8 @@ impl Engine {
         self.topology.member(id).filter(|member| member.has_joined())
     }
 
-    /// `CLUSTER BUMPEPOCH`: takes a new config epoch without consensus, unless this node has the highest.
+    /// `CLUSTER BUMPEPOCH`: assigns this node a new config epoch without consensus, unless its epoch is
+    /// already the highest.
     pub fn bump_epoch(&mut self) -> BumpResult {
         let (mine, highest) = (self.topology.me().config_epoch, self.topology.highest_epoch());
         if mine != Epoch::default() && mine == highest {
@@ -382,10 +386,10 @@ impl Engine {
         BumpResult::To(self.take_new_epoch())
     }
 
-    /// `CLUSTER SET-CONFIG-EPOCH`, for a node that knows no other node and has no epoch.
+    /// `CLUSTER SET-CONFIG-EPOCH`. Only allowed on a node with no peers and no config epoch.
     ///
     /// # Errors
-    /// The node knows others or has an epoch, or the number is not a valid epoch.
+    /// The node already has peers or a config epoch, or the number is not a valid epoch.
     pub fn set_config_epoch(&mut self, epoch: i64) -> Result<(), ClusterAdminError> {
         let number = u64::try_from(epoch)
             .ok()
@@ -404,10 +408,10 @@ impl Engine {
     }
 
     /// `CLUSTER RESET`: forgets all peers and slots. With a new ID, also resets all epochs.
-    pub fn reset(&mut self, new_name: Option<NodeId>, now: Moment, rng: &mut Rng) {
+    pub fn reset(&mut self, new_name: Option<NodeId>, now: MonotonicTime, rng: &mut Rng) {
         self.flush_slots();
         let me = self.topology.me_mut();
-        // The old shard continues without this node, which gets a new shard.
+        // This node leaves its old shard and is assigned a new shard ID.
         (me.primary, me.term, me.shard) = (None, Epoch::default(), ShardId(random_node_id(rng)));
         (self.topology.primary_state, self.topology.log_term) = (None, None);
         self.drop_lease();
@@ -427,8 +431,8 @@ impl Engine {
         self.mark_changed();
     }
 
-    /// The effects of all admin commands since the last event.
-    pub fn effects(&mut self, now: Moment) -> Vec<Effect> {
+    /// Returns the driver actions queued by admin commands since the last event.
+    pub fn effects(&mut self, now: MonotonicTime) -> Vec<Effect> {
         self.finish(now)
     }
 }

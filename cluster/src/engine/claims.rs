@@ -10,14 +10,14 @@ use super::message::{Claim, Heartbeat, Message};
 use super::receive::Packet;
 
 impl Engine {
-    /// Handles a member's slot claims, granting those its epoch entitles it to. If the claim is stale,
-    /// replies with the new owner.
+    /// Handles a member's slot claims, accepting each one for which its epoch is high enough. If a claim is
+    /// stale, replies with the current owner.
     pub(super) fn handle_claims(&mut self, packet: Packet, heartbeat: &Heartbeat) {
         if let Some(member) = self.topology.member(packet.sender)
             && self.is_superseded(member)
         {
-            // Another copy of its shard has since been elected, so it owns nothing, regardless of its config
-            // epoch.
+            // Another node has since been elected primary of the sender's shard, so the sender owns no slots,
+            // regardless of its config epoch.
             let newer = self.topology.primary_of(member.shard).map(|primary| primary.id);
             if let Some(newer) = newer.filter(|newer| *newer != packet.sender) {
                 self.correct_stale_claim(packet, newer);
@@ -44,8 +44,8 @@ impl Engine {
         self.resolve_epoch_collision(packet.sender, heartbeat);
     }
 
-    /// Handles an update stating that a node owns slots in a higher epoch than we knew, or that the sender
-    /// owns them in the same epoch.
+    /// Handles an update stating that a node owns slots in a higher epoch than the one recorded locally, or
+    /// that the sender owns them in the same epoch.
     pub(super) fn handle_claim_update(&mut self, sender: NodeId, claim: &Claim) {
         if claim.node == self.topology.my_id() {
             return;
@@ -72,9 +72,9 @@ impl Engine {
         self.handle_slots_lost(claim.config_epoch, outcome.lost);
     }
 
-    /// Handles losing slots to another node as of this epoch. For a released slot, the epoch may be lower
-    /// than our own. That must be persisted, or this node would successfully reclaim the slot after a
-    /// restart.
+    /// Handles the loss of slots to another node in the given epoch. For a released slot, that epoch may be
+    /// lower than our own. In that case the loss must be persisted, or this node would reclaim the slot after
+    /// a restart.
     fn handle_slots_lost(&mut self, epoch: Epoch, lost: SlotSet) {
         if !lost.is_empty() && epoch <= self.topology.me().config_epoch {
             self.mark_changed();
@@ -82,9 +82,9 @@ impl Engine {
         self.notify_slots_lost(lost);
     }
 
-    /// Handles the slots that a member no longer claims. A replica ignores this from its own primary, because
-    /// it receives its shard's transfers in order through the log. If elected in the meantime, it must not
-    /// assume that another shard already owns the slots.
+    /// Handles slots that a member no longer claims. A replica ignores claims dropped by its own primary,
+    /// because it receives its shard's transfers in order through the log. If the replica is elected in the
+    /// meantime, it must not assume that another shard already owns the slots.
     fn handle_dropped_claims(&mut self, id: NodeId, claimed: &SlotSet) {
         if self.topology.me().primary != Some(id) {
             self.topology.disclaim(id, claimed);

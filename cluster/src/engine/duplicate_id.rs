@@ -9,12 +9,17 @@ use super::effect::Effect;
 use super::engine::Engine;
 use super::message::Heartbeat;
 use super::receive::Packet;
-use crate::topology::{Address, Moment, RunId};
+use crate::topology::{Address, MonotonicTime, RunId};
 
 impl Engine {
     /// Returns true if the sender is a different process from the member it claims to be. If so, the link is
     /// closed and the message ignored.
-    pub(super) fn reject_if_duplicate(&mut self, packet: Packet, said: &Heartbeat, now: Moment) -> bool {
+    pub(super) fn reject_if_duplicate(
+        &mut self,
+        packet: Packet,
+        said: &Heartbeat,
+        now: MonotonicTime,
+    ) -> bool {
         let (id, address) = (packet.sender, packet.address(said.address));
         if !self.is_duplicate(id, said.run, address, now) {
             return false;
@@ -30,10 +35,10 @@ impl Engine {
         true
     }
 
-    /// True if the process at this address is not the known member with this ID, and that member is alive
-    /// (responsive, or with an unexpired promise). A node that restarts at its old address is not a
-    /// duplicate, nor is one that starts elsewhere after a node timeout of silence.
-    fn is_duplicate(&self, id: NodeId, run: RunId, address: Address, now: Moment) -> bool {
+    /// True if the process at this address uses the ID of a different member that is still alive (responsive,
+    /// or holding an unexpired lease). A node is not a duplicate if it restarts at its old address, or if it
+    /// starts at a new address after being unreachable for the node timeout.
+    fn is_duplicate(&self, id: NodeId, run: RunId, address: Address, now: MonotonicTime) -> bool {
         if id == self.topology.my_id() {
             return run != self.run;
         }

@@ -23,18 +23,19 @@ pub enum Effect {
     SlotsLost(SlotSet),
     /// These slots belong to another shard. Delete their local data.
     Forget(SlotSet),
-    /// A node in another shard wants to claim a slot that is migrating to it. Release the slot once none of
-    /// its keys remain here.
+    /// A node in another shard has asked to claim a slot that it is importing. Release the slot once it has
+    /// no keys left on this node.
     AskedToClaim(NodeId, ClaimRequest),
     /// A slot's owner has replied to this node's claim request.
     ClaimAnswered,
     /// This shard's slots or transfers have changed. Notify the replicas.
     TellCopies,
-    /// The copies that must have a write for it to count as saved. `None` if nothing can be saved right now.
+    /// Set the replicas that must persist a write before it counts as saved. `None` if no write can currently
+    /// be saved.
     WaitFor(Option<BTreeSet<CopyId>>),
-    /// Follow the primary in the topology, and stop accepting client writes.
+    /// Start replicating from the primary recorded in the topology, and stop accepting client writes.
     Follow,
-    /// Continue the log as a primary.
+    /// Switch to the primary role, appending to the existing log.
     Promote,
     /// Pause (true) or resume client writes.
     Pause(bool),

@@ -15,12 +15,12 @@ use super::failover::Failover;
 use super::message::Message;
 use super::slots::transfer::TransferState;
 use super::state::ClusterState;
-use crate::topology::{Address, Contact, Hostname, Moment, OutboundLink, RunId, Topology};
+use crate::topology::{Address, Contact, Hostname, MonotonicTime, OutboundLink, RunId, Topology};
 
 /// Tick interval in milliseconds, as in Redis's `clusterCron`. A short node timeout makes ticks more
 /// frequent.
 pub const TICK_MS: u64 = 100;
-/// Minimum ticks per node timeout.
+/// Minimum number of ticks per node timeout.
 const TICKS_A_TIMEOUT: u64 = 20;
 
 /// Cluster bus settings.
@@ -32,51 +32,52 @@ pub struct EngineSettings {
     pub require_full_coverage: bool,
     /// The IP to announce, if different from the one peers observe (`cluster-announce-ip`).
     pub announce_ip: Option<IpAddr>,
-    /// Among replicas with the same offset, the lowest value becomes a candidate first; 0 means never
-    /// (`replica-priority`).
+    /// Election priority (`replica-priority`). Among replicas with the same offset, the one with the lowest
+    /// value starts an election first. A replica with priority 0 never starts one.
     pub replica_priority: u32,
     /// True if this replica becomes a candidate only in a manual failover (`cluster-replica-no-failover`).
     pub replica_no_failover: bool,
     /// True if a replica can migrate to an orphaned primary (`cluster-allow-replica-migration`).
     pub allow_replica_migration: bool,
-    /// Number of replicas that its old primary must keep (`cluster-migration-barrier`).
+    /// Minimum number of replicas that a primary must retain when one migrates away
+    /// (`cluster-migration-barrier`).
     pub migration_barrier: usize,
 }
 
-/// The engine state of one node. It is deterministic: the same events, times and random bits give the same
-/// effects.
+/// The engine state of one node. The engine is deterministic: the same events, timestamps and random numbers
+/// always produce the same output.
 #[derive(Debug)]
 pub struct Engine {
     pub(crate) topology: Topology,
     pub(crate) settings: EngineSettings,
     /// This process's run ID.
     pub(super) run: RunId,
-    /// True if the node's IP predates this run and no peer has reached it there since. It may come from old
-    /// settings.
+    /// True if this node's IP was recorded before startup and no peer has connected to that IP since. The IP
+    /// may come from outdated settings.
     pub(super) ip_is_old: bool,
     pub(crate) failover: Failover,
     pub(crate) transfers: TransferState,
     pub(super) state: ClusterState,
     /// Forgotten nodes, and when to stop ignoring gossip about them.
-    pub(super) forgotten: BTreeMap<NodeId, Moment>,
+    pub(super) forgotten: BTreeMap<NodeId, MonotonicTime>,
     /// The peer of each outgoing link, by link ID.
     pub(super) links: BTreeMap<u64, NodeId>,
     next_link: u64,
-    pub(super) next_random_ping: Moment,
+    pub(super) next_random_ping: MonotonicTime,
     effects: Vec<Effect>,
     /// True if a change must be persisted.
     unsaved: bool,
     /// True if a change must be saved before it is used.
     unsaved_move: bool,
-    /// True if nothing depends on an unsaved change yet. It is saved with the next change, or by
-    /// [`Engine::save_delayed`].
+    /// True if there is an unsaved change that nothing depends on yet. It is saved with the next change, or
+    /// by [`Engine::save_delayed`].
     unsaved_delayed: bool,
-    /// True if the shard's replicas need a change that is not visible to the request path.
+    /// True if a change must be sent to the shard's replicas even though it does not affect request handling.
     untold: bool,
-    /// True if a change was learned from peers, which resend it if lost. It is saved in a batch at
-    /// `next_heard_save`.
+    /// True if there are unsaved changes received through gossip. Peers resend these if they are lost, so
+    /// they are saved in a batch at `next_heard_save`.
     unsaved_heard: bool,
-    next_heard_save: Moment,
+    next_heard_save: MonotonicTime,
     /// True if the request path's view is out of date.
     unshown: bool,
 }
@@ -92,7 +93,7 @@ impl Engine {
     }
 
     /// Creates the engine for a node starting with this topology.
-    pub fn new(mut topology: Topology, settings: EngineSettings, run: RunId, now: Moment) -> Engine {
+    pub fn new(mut topology: Topology, settings: EngineSettings, run: RunId, now: MonotonicTime) -> Engine {
         for peer in topology.peers_mut() {
             peer.contact = Contact::default();
         }
@@ -121,7 +122,7 @@ impl Engine {
     }
 
     /// Handles an event. Returns the actions for the driver, in order.
-    pub fn handle(&mut self, event: EngineEvent, now: Moment, rng: &mut Rng) -> Vec<Effect> {
+    pub fn handle(&mut self, event: EngineEvent, now: MonotonicTime, rng: &mut Rng) -> Vec<Effect> {
         match event {
             EngineEvent::Tick => {
                 if self.unsaved_heard && now >= self.next_heard_save {
@@ -178,8 +179,8 @@ impl Engine {
         }
     }
 
-    /// Finishes handling an event. Required disk writes come first in the returned effects.
-    pub(crate) fn finish(&mut self, now: Moment) -> Vec<Effect> {
+    /// Finishes handling an event. Returns the actions for the driver, with any required disk writes first.
+    pub(crate) fn finish(&mut self, now: MonotonicTime) -> Vec<Effect> {
         let untold = std::mem::take(&mut self.untold);
         let tells = (self.unshown || untold) && self.prune_transfers();
         self.update_cluster_state(now);
@@ -190,7 +191,8 @@ impl Engine {
             (self.unsaved_heard, self.unsaved_delayed) = (false, false);
             effects.push(if saved { Effect::Save } else { Effect::Write });
         }
-        // Do this before clients see the change, since their replies may wait for the copies to receive it.
+        // Notify the replicas before exposing the change to clients, since replies may block until the
+        // replicas have received it.
         if tells {
             effects.push(Effect::TellCopies);
         }
@@ -213,13 +215,15 @@ impl Engine {
         self.unshown = true;
     }
 
-    /// Records that a slot will be claimed. Nothing depends on it before [`Engine::save_delayed`].
+    /// Records that a slot will be claimed. Nothing depends on this change until [`Engine::save_delayed`] is
+    /// called.
     pub(crate) fn mark_claim_pending(&mut self) {
         self.unsaved_delayed = true;
         self.unshown = true;
     }
 
-    /// Records that a slot was released. Nothing depends on it yet, and it is not visible to clients.
+    /// Records that a slot was released. Nothing depends on this change yet, and it is not visible to
+    /// clients.
     pub(crate) fn mark_release_pending(&mut self) {
         self.unsaved_delayed = true;
         self.untold = true;
@@ -276,7 +280,7 @@ impl Engine {
     }
 
     /// Closes the outgoing link to a member, if there is one. The next tick opens a new one.
-    pub(super) fn close_link(&mut self, id: NodeId, now: Moment) {
+    pub(super) fn close_link(&mut self, id: NodeId, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(id) else { return };
         if let Some(link) = member.contact.any_link() {
             member.contact.link = OutboundLink::Down { retry_at: now, backoff_ms: 0 };
@@ -286,7 +290,7 @@ impl Engine {
     }
 
     /// Removes a member and its link.
-    pub(super) fn drop_member(&mut self, id: NodeId, now: Moment) {
+    pub(super) fn drop_member(&mut self, id: NodeId, now: MonotonicTime) {
         self.close_link(id, now);
         let Some(member) = self.topology.remove(id) else { return };
         for peer in self.topology.peers_mut() {
@@ -297,7 +301,7 @@ impl Engine {
         }
     }
 
-    /// Takes a config epoch higher than any this node has seen.
+    /// Assigns this node a config epoch higher than any known epoch.
     pub(crate) fn take_new_epoch(&mut self) -> Epoch {
         let epoch = Epoch(self.topology.highest_epoch().next().0.min(EPOCH_MAX));
         self.topology.current_epoch = epoch;

@@ -33,7 +33,7 @@ pub enum EngineEvent {
         local: IpAddr,
         /// The peer's IP on that link.
         remote: IpAddr,
-        /// The node that claims to have sent it.
+        /// The sender's self-reported node ID.
         sender: NodeId,
         /// The payload.
         message: Message,

@@ -4,26 +4,26 @@ use shared::node_id::NodeId;
 
 use super::engine::Engine;
 use super::message::Message;
-use crate::topology::{Health, Moment};
+use crate::topology::{Health, MonotonicTime};
 
 /// Lifetime of a failure report, in node timeouts.
 const REPORT_TIMEOUTS: u64 = 2;
-/// Node timeouts before a failed slot-owning primary that responds again is considered reachable. Until then,
-/// a replica can still take over.
+/// Delay before a failed slot-owning primary that responds again is marked reachable, as a multiple of the
+/// node timeout. Until then, a replica can still take over.
 const UNDO_TIMEOUTS: u64 = 2;
 
 impl Engine {
     /// Number of valid failure reports about a node.
-    pub fn failure_reports(&self, id: NodeId, now: Moment) -> usize {
+    pub fn failure_reports(&self, id: NodeId, now: MonotonicTime) -> usize {
         let valid_ms = self.settings.node_timeout_ms * REPORT_TIMEOUTS;
         self.topology
             .member(id)
             .map_or(0, |m| m.reports.values().filter(|&&at| now.since(at) <= valid_ms).count())
     }
 
-    /// Marks a suspected node as failed and broadcasts it, if a majority of slot-owning primaries suspects
-    /// it, including this node.
-    pub(super) fn fail_by_majority(&mut self, id: NodeId, now: Moment) {
+    /// Marks a node as failed and broadcasts the failure, if both this node and a majority of slot-owning
+    /// primaries suspect it.
+    pub(super) fn fail_by_majority(&mut self, id: NodeId, now: MonotonicTime) {
         let valid_ms = self.settings.node_timeout_ms * REPORT_TIMEOUTS;
         let (majority, i_vote) = (self.topology.majority(), self.topology.me().is_voter());
         let Some(member) = self.topology.member_mut(id) else { return };
@@ -43,7 +43,7 @@ impl Engine {
     }
 
     /// Handles a member's report that a majority agreed on a failure.
-    pub(super) fn handle_fail_message(&mut self, id: NodeId, now: Moment) {
+    pub(super) fn handle_fail_message(&mut self, id: NodeId, now: MonotonicTime) {
         if id == self.topology.my_id() {
             return;
         }
@@ -57,7 +57,7 @@ impl Engine {
 
     /// Handles a reply from a suspected or failed node. Marks it reachable, unless a replica may be about to
     /// take over its slots.
-    pub(super) fn maybe_clear_failure(&mut self, id: NodeId, now: Moment) {
+    pub(super) fn maybe_clear_failure(&mut self, id: NodeId, now: MonotonicTime) {
         let undo_ms = self.settings.node_timeout_ms * UNDO_TIMEOUTS;
         let Some(member) = self.topology.member_mut(id) else { return };
         let over = match member.health {

@@ -8,7 +8,7 @@ use super::engine::Engine;
 use super::event::LinkId;
 use super::message::Heartbeat;
 use super::receive::Packet;
-use crate::topology::{Address, JoinStage, Member, Moment};
+use crate::topology::{Address, JoinStage, Member, MonotonicTime};
 
 impl Engine {
     /// Starts a handshake. Returns false if one with this address is in progress, or the cluster is full.
@@ -16,7 +16,7 @@ impl Engine {
         &mut self,
         address: Address,
         meet: bool,
-        now: Moment,
+        now: MonotonicTime,
         rng: &mut Rng,
     ) -> bool {
         let same = |p: &Member| !p.has_joined() && p.address.and_then(|a| a.bus()) == address.bus();
@@ -29,7 +29,13 @@ impl Engine {
     }
 
     /// Handles a MEET from an unknown node by pinging it and learning its ID from the pong.
-    pub(super) fn meet_unknown_node(&mut self, packet: Packet, told: Address, now: Moment, rng: &mut Rng) {
+    pub(super) fn meet_unknown_node(
+        &mut self,
+        packet: Packet,
+        told: Address,
+        now: MonotonicTime,
+        rng: &mut Rng,
+    ) {
         if self.topology.member(packet.sender).is_none() {
             self.begin_handshake(packet.address(told), false, now, rng);
         }
@@ -37,7 +43,7 @@ impl Engine {
 
     /// Identifies the node replying on an outgoing link. Returns false if the pong must be ignored, because
     /// it did not arrive on one of our links or came from an unexpected node.
-    pub(super) fn identify(&mut self, packet: Packet, heartbeat: &Heartbeat, now: Moment) -> bool {
+    pub(super) fn identify(&mut self, packet: Packet, heartbeat: &Heartbeat, now: MonotonicTime) -> bool {
         let LinkId::Out(link) = packet.link else { return false };
         let Some(member) = self.links.get(&link).and_then(|&id| self.topology.member(id)) else {
             return false;
@@ -73,7 +79,7 @@ impl Engine {
         }
     }
 
-    fn clear_address(&mut self, id: NodeId, now: Moment) {
+    fn clear_address(&mut self, id: NodeId, now: MonotonicTime) {
         self.close_link(id, now);
         if let Some(member) = self.topology.member_mut(id) {
             member.address = None;

@@ -1,22 +1,23 @@
-//! Heartbeats: pings, pongs and meets, carrying the sender's state and rumors about a few other nodes.
+//! Heartbeats: PING, PONG and MEET messages, which carry the sender's state and gossip about a few other
+//! nodes.
 
 use rustidocs_runtime::rng::Rng;
 use shared::node_id::NodeId;
 
 use super::engine::Engine;
-use super::message::{Heartbeat, Rumor, RumoredHealth};
+use super::message::{GossipEntry, GossipedHealth, Heartbeat};
 use super::tick::shuffle_front;
-use crate::topology::{Address, Health, Member, Moment, Terms};
+use crate::topology::{Address, Health, Member, MonotonicTime, ShardTerms};
 
-/// Minimum rumors per heartbeat, if that many other nodes are known.
+/// Minimum number of gossip entries per heartbeat, provided that there are enough other nodes.
 const RUMORS_MIN: usize = 3;
-/// A heartbeat carries rumors about one in this many nodes, enough to collect a majority of failure reports
-/// before they expire (Redis, `clusterSendPing`).
+/// Each heartbeat carries gossip about 1/N of the nodes, which is enough to collect a majority of failure
+/// reports before they expire (Redis, `clusterSendPing`).
 const RUMORS_SHARE: usize = 10;
 
 impl Engine {
     /// The heartbeat for `to`, or for an unknown node.
-    pub(super) fn heartbeat(&self, to: Option<NodeId>, now: Moment, rng: &mut Rng) -> Heartbeat {
+    pub(super) fn heartbeat(&self, to: Option<NodeId>, now: MonotonicTime, rng: &mut Rng) -> Heartbeat {
         let me = self.topology.me();
         let known = me.address.unwrap_or(Address::UNKNOWN);
         Heartbeat {
@@ -31,7 +32,7 @@ impl Engine {
             stamp: now.as_ms(),
             lease_ms: self.requested_lease_ms(),
             overruled: false,
-            terms: Terms::new(),
+            terms: ShardTerms::new(),
             priority: self.settings.replica_priority,
             // Only send an announced IP. Otherwise the peer should use the IP it observes.
             address: Address { ip: self.settings.announce_ip, ..known },
@@ -44,9 +45,9 @@ impl Engine {
         }
     }
 
-    /// Selects a heartbeat's rumors: all suspected nodes first, since a majority may depend on these reports,
-    /// then a random sample of the rest.
-    fn rumors_for(&self, to: Option<NodeId>, rng: &mut Rng) -> Vec<Rumor> {
+    /// Selects the gossip entries for a heartbeat: all suspected nodes first, since these reports may be
+    /// needed for a majority, then a random sample of the remaining nodes.
+    fn rumors_for(&self, to: Option<NodeId>, rng: &mut Rng) -> Vec<GossipEntry> {
         let worth_telling = |p: &&Member| p.has_joined() && Some(p.id) != to && p.address.is_some();
         let (mut told, mut others): (Vec<&Member>, Vec<&Member>) =
             self.topology.peers().filter(worth_telling).partition(|p| p.health == Health::Suspected);
@@ -59,11 +60,11 @@ impl Engine {
     }
 }
 
-fn rumor(member: &Member) -> Rumor {
+fn rumor(member: &Member) -> GossipEntry {
     let health = match member.health {
-        Health::Reachable => RumoredHealth::Reachable,
-        Health::Suspected => RumoredHealth::Suspected,
-        Health::Failed { .. } => RumoredHealth::Failed,
+        Health::Reachable => GossipedHealth::Reachable,
+        Health::Suspected => GossipedHealth::Suspected,
+        Health::Failed { .. } => GossipedHealth::Failed,
     };
-    Rumor { node: member.id, address: member.address, health }
+    GossipEntry { node: member.id, address: member.address, health }
 }

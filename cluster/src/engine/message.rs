@@ -9,7 +9,7 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use crate::topology::{
-    Address, Hostname, InSyncSet, Member, RunId, Shard, ShardId, Terms, Topology, TransferId,
+    Address, Hostname, InSyncSet, Member, RunId, Shard, ShardId, ShardTerms, Topology, TransferId,
 };
 
 /// A cluster bus message. Preceded on the wire by the sender's ID.
@@ -42,8 +42,8 @@ pub enum Message {
     Resigned(Epoch),
     /// Queries the outcome of a transfer. Sent by the source shard's primary.
     TransferQuery(TransferQuery),
-    /// Reports that the sender never took the slots and never will. A node that has them replies with its
-    /// claim instead.
+    /// Reports that the sender has not accepted the slots and never will. If it does own the slots, it
+    /// replies with its claim instead.
     TransferRefused(TransferId),
     /// Requests the owner's permission to claim a slot. Sent by a primary that imported it key by key.
     ClaimRequest(ClaimRequest),
@@ -76,28 +76,30 @@ pub struct InSyncAck {
     pub term: Epoch,
     /// The set's version within that term.
     pub version: u64,
-    /// The terms known to the voter. It is not counted together with a voter whose term has ended.
-    pub terms: Terms,
+    /// The per-shard terms recorded by the voter. It cannot form a quorum with another voter whose term has
+    /// ended.
+    pub terms: ShardTerms,
 }
 
-/// A vote request from a copy that wants to become its shard's primary.
+/// A vote request from a candidate for primary of its shard.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VoteRequest {
-    /// The election epoch, which becomes the copy's term if it wins.
+    /// The election epoch, which becomes the candidate's term if it wins.
     pub epoch: Epoch,
     /// The shard.
     pub shard: ShardId,
-    /// The copy's store.
+    /// The candidate's store ID.
     pub store: StoreId,
-    /// The slots that the copy would own.
+    /// The slots that the candidate would own if elected.
     pub slots: SlotSet,
-    /// The config epoch of these slots, as known to the copy.
+    /// The config epoch of these slots, according to the candidate.
     pub config_epoch: Epoch,
-    /// The latest in-sync set known to the copy. Treated as if the primary had sent it.
+    /// The candidate's latest in-sync set. Treated as if the primary had sent it.
     pub in_sync: Option<InSyncSet>,
     /// True for a manual failover (`CLUSTER FAILOVER`), where the primary need not have failed.
     pub manual: bool,
-    /// The term of a primary that resigned in the copy's favor. Promises to that primary no longer apply.
+    /// The term of a primary that stepped down in favor of the candidate. Leases granted to that primary no
+    /// longer apply.
     pub resigned: Option<Epoch>,
 }
 
@@ -110,27 +112,27 @@ pub struct Vote {
     pub shard: ShardId,
     /// The in-sync set the voter had recorded. After voting, it never records an older one.
     pub recorded: InSyncSet,
-    /// The voter's records for the other shards, including its own. The new primary will vote on these
-    /// shards, and its predecessor may have been the only other node with the records.
+    /// The voter's records for all other shards, including its own. The new primary needs them to vote in
+    /// those shards' elections, and the old primary may have been the only other node that had them.
     pub others: BTreeMap<ShardId, Shard>,
 }
 
-/// The payload of a ping, pong or meet: the sender's state, and rumors about a few other nodes.
+/// The payload of a PING, PONG or MEET: the sender's state, and gossip about a few other nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heartbeat {
     /// The highest epoch the sender has seen.
     pub current_epoch: Epoch,
     /// The epoch of the sender's own claims.
     pub config_epoch: Epoch,
-    /// The primary that it follows; `None` for a primary.
+    /// The sender's primary, or `None` if the sender is itself a primary.
     pub primary: Option<NodeId>,
-    /// The shard that it belongs to.
+    /// The sender's shard.
     pub shard: ShardId,
-    /// For a primary, the epoch in which it was elected. For a replica, the latest such epoch it has seen for
-    /// its shard.
+    /// For a primary, the epoch in which it was elected. For a replica, the election epoch of its shard's
+    /// latest known primary.
     pub term: Epoch,
-    /// The epoch in which the sender is a candidate; 0 for none. Votes for it in other epochs, up to the
-    /// current one, are void.
+    /// The epoch in which the sender is a candidate, or 0 if none. Votes cast for the sender in any other
+    /// epoch up to the current one are no longer valid.
     pub candidate_epoch: Epoch,
     /// For a primary, whether it is serving from the store it was elected with. For a replica, whether its
     /// data is complete.
@@ -139,16 +141,16 @@ pub struct Heartbeat {
     pub offset: u64,
     /// In a ping, the send time on the sender's clock. Echoed in the pong.
     pub stamp: u64,
-    /// Lease duration in milliseconds; 0 for none. A primary's ping asks the peer not to vote for another
-    /// copy in its shard for this long, and the pong grants it.
+    /// Lease duration in milliseconds; 0 for none. A primary's ping asks the peer not to vote for a
+    /// replacement for this long, and the pong grants the request.
     pub lease_ms: u64,
-    /// In a pong, true if the sender has since voted for another copy in that shard or learned of a newer
-    /// primary. It makes no further promises to this primary.
+    /// In a pong, true if the sender has voted to replace the primary that pinged it, or has recorded a newer
+    /// primary for that shard. The sender will not grant that primary any more leases.
     pub overruled: bool,
-    /// In a pong with a promise: the terms that the sender knows, as in [`InSyncAck`].
-    pub terms: Terms,
-    /// Among replicas with the same offset, the lowest value becomes a candidate first; 0 means never
-    /// (`replica-priority`).
+    /// In a pong that grants a lease, the per-shard terms recorded by the sender, as in [`InSyncAck`].
+    pub terms: ShardTerms,
+    /// Election priority (`replica-priority`). Among replicas with the same offset, the one with the lowest
+    /// value starts an election first. A replica with priority 0 never starts one.
     pub priority: u32,
     /// The sender's address. If it has no IP, the message's source IP is used.
     pub address: Address,
@@ -156,30 +158,30 @@ pub struct Heartbeat {
     pub hostname: Hostname,
     /// True if the sender keeps a log, which is required to have replicas.
     pub keeps_log: bool,
-    /// The sender's run ID. Another process may be running on a copy of its directory.
+    /// The sender's run ID. Used to detect a second process running on a copy of the node's data directory.
     pub run: RunId,
-    /// True if the sender considers the cluster state ok.
+    /// True if the sender's cluster state is `ok`.
     pub up: bool,
     /// The slots that the sender claims.
     pub slots: SlotSet,
-    /// Rumors about other nodes.
-    pub rumors: Vec<Rumor>,
+    /// Gossip entries about other nodes.
+    pub rumors: Vec<GossipEntry>,
 }
 
-/// A rumor: one node's report about another one.
+/// A gossip entry: one node's report about another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rumor {
-    /// The node that the rumor is about.
+pub struct GossipEntry {
+    /// The node that this gossip entry describes.
     pub node: NodeId,
     /// That node's address.
     pub address: Option<Address>,
     /// That node's health, as seen by the sender.
-    pub health: RumoredHealth,
+    pub health: GossipedHealth,
 }
 
 /// A node's health, as reported by a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RumoredHealth {
+pub enum GossipedHealth {
     /// The node is responding.
     Reachable,
     /// PFAIL.
@@ -199,7 +201,7 @@ pub struct Claim {
     pub shard: ShardId,
     /// The epoch in which the owner was elected.
     pub term: Epoch,
-    /// All slots of the owner.
+    /// All slots that the node owns.
     pub slots: SlotSet,
 }
 

@@ -11,7 +11,7 @@
 //!
 //! - [`engine`]: the engine and its settings. [`event`], [`effect`], [`message`]: its input, its output, and
 //!   the messages between nodes.
-//! - [`tick`]: periodic work: links, pings, suspicions.
+//! - [`tick`]: periodic work: opening links, sending pings and detecting timeouts.
 //! - [`heartbeat`]: builds pings and pongs. [`receive`]: handles them. [`rumors`]: handles their reports
 //!   about other nodes.
 //! - [`handshake`]: adds new nodes. `duplicate_id`: two processes with the same node ID.
@@ -46,6 +46,6 @@ pub use self::effect::Effect;
 pub use self::engine::{Engine, EngineSettings};
 pub use self::event::{EngineEvent, LinkId};
 pub use self::message::{
-    Claim, ClaimRequest, Heartbeat, InSyncAck, Message, Rumor, RumoredHealth, TransferQuery, Vote,
+    Claim, ClaimRequest, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, Message, TransferQuery, Vote,
     VoteRequest,
 };

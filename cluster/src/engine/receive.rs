@@ -10,7 +10,7 @@ use super::effect::Effect;
 use super::engine::Engine;
 use super::event::LinkId;
 use super::message::{Heartbeat, Message};
-use crate::topology::{Address, JoinStage, Member, Moment};
+use crate::topology::{Address, JoinStage, Member, MonotonicTime};
 
 /// The source of a message.
 #[derive(Debug, Clone, Copy)]
@@ -29,7 +29,7 @@ impl Packet {
 }
 
 impl Engine {
-    pub(super) fn receive(&mut self, packet: Packet, message: Message, now: Moment, rng: &mut Rng) {
+    pub(super) fn receive(&mut self, packet: Packet, message: Message, now: MonotonicTime, rng: &mut Rng) {
         if let (LinkId::In(_), Message::Meet(said) | Message::Ping(said)) = (packet.link, &message)
             && self.reject_if_duplicate(packet, said, now)
         {
@@ -46,7 +46,7 @@ impl Engine {
             Message::Ping(heartbeat) => {
                 let first = self.is_member(packet.sender) && std::mem::take(&mut self.ip_is_old);
                 self.learn_my_ip(packet.local, first);
-                // Process the sender's state first, because the reply may contain a promise.
+                // Process the sender's state first, because the reply may grant a lease.
                 self.handle_heartbeat(packet, &heartbeat, now);
                 self.send_pong(packet, &heartbeat, now, rng);
             }
@@ -116,8 +116,9 @@ impl Engine {
         id != self.topology.my_id() && self.topology.member(id).is_some_and(Member::has_joined)
     }
 
-    /// Learns this node's IP from the address peers connect to. A meet always sets it, since it comes from an
-    /// administrator, as does the first member ping after startup. Other pings set it only if it is unknown.
+    /// Determines this node's IP from the address that peers connect to. A MEET always updates the IP, since
+    /// it is initiated by an administrator. The first ping from a member after startup also updates it; other
+    /// pings do so only if the IP is unknown.
     fn learn_my_ip(&mut self, local: IpAddr, counts: bool) {
         if self.settings.announce_ip.is_some() {
             return;
@@ -130,8 +131,9 @@ impl Engine {
         }
     }
 
-    /// Replies to a ping. Unknown nodes also get a reply and learn our ID, but we accept nothing from them.
-    fn send_pong(&mut self, packet: Packet, asked: &Heartbeat, now: Moment, rng: &mut Rng) {
+    /// Replies to a ping. Unknown nodes also receive a reply containing our ID, but the contents of their
+    /// pings are ignored.
+    fn send_pong(&mut self, packet: Packet, asked: &Heartbeat, now: MonotonicTime, rng: &mut Rng) {
         let mut heartbeat = self.heartbeat(Some(packet.sender), now, rng);
         heartbeat.stamp = asked.stamp;
         heartbeat.lease_ms = 0;
@@ -145,8 +147,8 @@ impl Engine {
         self.send(packet.link, Message::Pong(heartbeat));
     }
 
-    /// Handles a member's own state and its rumors about others.
-    fn handle_heartbeat(&mut self, packet: Packet, heartbeat: &Heartbeat, now: Moment) {
+    /// Processes a member's own state and its gossip about other nodes.
+    fn handle_heartbeat(&mut self, packet: Packet, heartbeat: &Heartbeat, now: MonotonicTime) {
         if !self.is_member(packet.sender) {
             return;
         }
@@ -171,8 +173,8 @@ impl Engine {
         self.handle_rumors(packet.sender, &heartbeat.rumors, now);
     }
 
-    /// Records a member's shard and the state of its copy.
-    fn update_copy_state(&mut self, sender: NodeId, heartbeat: &Heartbeat, now: Moment) {
+    /// Records a member's shard and replication state.
+    fn update_copy_state(&mut self, sender: NodeId, heartbeat: &Heartbeat, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(sender) else { return };
         (member.offset, member.priority) = (heartbeat.offset, heartbeat.priority);
         member.term = if heartbeat.primary.is_none() { heartbeat.term } else { Epoch::default() };
@@ -222,7 +224,7 @@ impl Engine {
     }
 
     /// Tries the address that an unreachable member's hostname resolves to. A pong confirms it.
-    pub fn try_resolved_address(&mut self, id: NodeId, address: Address, now: Moment) {
+    pub fn try_resolved_address(&mut self, id: NodeId, address: Address, now: MonotonicTime) {
         if self.topology.member(id).is_some_and(|member| !member.is_linked()) {
             self.update_address(id, address, now);
             // The link may have broken because this node has moved too.
@@ -231,7 +233,7 @@ impl Engine {
     }
 
     /// Records a member's new address.
-    pub(super) fn update_address(&mut self, id: NodeId, address: Address, now: Moment) {
+    pub(super) fn update_address(&mut self, id: NodeId, address: Address, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(id) else { return };
         if member.address != Some(address) {
             tracing::info!(%id, %address, "node address changed");
@@ -241,7 +243,7 @@ impl Engine {
         }
     }
 
-    fn handle_pong(&mut self, packet: Packet, now: Moment) {
+    fn handle_pong(&mut self, packet: Packet, now: MonotonicTime) {
         let LinkId::Out(link) = packet.link else { return };
         let Some(&id) = self.links.get(&link) else { return };
         if let Some(member) = self.topology.member_mut(id) {

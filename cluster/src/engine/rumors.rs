@@ -1,15 +1,16 @@
-//! Rumors: members' reports about other nodes.
+//! Handling of gossip entries, in which members report on other nodes.
 
 use shared::limits::CLUSTER_NODES_MAX;
 use shared::node_id::NodeId;
 
 use super::engine::Engine;
-use super::message::{Rumor, RumoredHealth};
-use crate::topology::{JoinStage, Member, Moment};
+use super::message::{GossipEntry, GossipedHealth};
+use crate::topology::{JoinStage, Member, MonotonicTime};
 
 impl Engine {
-    /// Applies a member's rumors: failure reports, new members, and new addresses for nodes we cannot reach.
-    pub(super) fn handle_rumors(&mut self, sender: NodeId, rumors: &[Rumor], now: Moment) {
+    /// Applies a member's gossip entries: failure reports, new members, and new addresses for nodes we cannot
+    /// reach.
+    pub(super) fn handle_rumors(&mut self, sender: NodeId, rumors: &[GossipEntry], now: MonotonicTime) {
         for rumor in rumors {
             if rumor.node == self.topology.my_id() {
                 continue;
@@ -23,24 +24,24 @@ impl Engine {
         }
     }
 
-    fn apply_rumored_health(&mut self, sender: NodeId, rumor: &Rumor, now: Moment) {
+    fn apply_rumored_health(&mut self, sender: NodeId, rumor: &GossipEntry, now: MonotonicTime) {
         if !self.topology.member(sender).is_some_and(Member::is_voter) {
             return;
         }
         let Some(member) = self.topology.member_mut(rumor.node) else { return };
         match rumor.health {
-            RumoredHealth::Reachable => {
+            GossipedHealth::Reachable => {
                 member.reports.remove(&sender);
             }
-            RumoredHealth::Suspected | RumoredHealth::Failed => {
+            GossipedHealth::Suspected | GossipedHealth::Failed => {
                 member.reports.insert(sender, now);
                 self.fail_by_majority(rumor.node, now);
             }
         }
     }
 
-    fn apply_rumored_address(&mut self, rumor: &Rumor, now: Moment) {
-        let Some(address) = rumor.address.filter(|_| rumor.health == RumoredHealth::Reachable) else {
+    fn apply_rumored_address(&mut self, rumor: &GossipEntry, now: MonotonicTime) {
+        let Some(address) = rumor.address.filter(|_| rumor.health == GossipedHealth::Reachable) else {
             return;
         };
         let lost = |m: &Member| m.has_joined() && (!m.is_reachable() || m.address.is_none());
@@ -50,7 +51,7 @@ impl Engine {
     }
 
     /// Adds a node reported by a member. No handshake is needed, since its ID is known.
-    fn add_rumored_node(&mut self, rumor: &Rumor) {
+    fn add_rumored_node(&mut self, rumor: &GossipEntry) {
         let Some(address) = rumor.address.filter(|a| a.ip.is_some()) else { return };
         if self.forgotten.contains_key(&rumor.node) || self.topology.len() >= CLUSTER_NODES_MAX {
             return;

@@ -1,30 +1,32 @@
-//! This node's view of the cluster state, ok or fail (Redis, `clusterUpdateState`).
+//! This node's view of the cluster state, `ok` or `fail` (Redis, `clusterUpdateState`).
 
 use shared::limits::SLOTS;
 
 use super::engine::Engine;
-use crate::topology::{Member, Moment};
+use crate::topology::{Member, MonotonicTime};
 
-/// Startup delay before a node with slots serves: the node timeout clamped to this range, in milliseconds.
-/// Gives peers time to report that its slots have a new owner.
+/// Bounds on the delay before a slot-owning node starts serving after startup, in milliseconds. The delay is
+/// the node timeout clamped to this range, and gives peers time to report that the slots have a new owner.
 const START_DELAY_MS: (u64, u64) = (500, 2_000);
-/// Minimum and maximum delay before a slotless node serves again after being in a minority, in milliseconds.
+/// Minimum and maximum delay before a node without slots resumes serving after leaving a minority partition,
+/// in milliseconds.
 const REJOIN_DELAY_MS: (u64, u64) = (500, 5_000);
 
-/// The cluster state, and its inputs other than the topology.
+/// The cluster state, plus the data needed to compute it that is not part of the topology.
 #[derive(Debug)]
 pub(super) struct ClusterState {
     up: bool,
     /// End of the startup delay.
-    starting_until: Moment,
-    /// True if this node has been in a majority since startup. Until then it is starting, not partitioned.
+    starting_until: MonotonicTime,
+    /// True if this node has reached a majority of primaries at least once since startup. Until then, it is
+    /// treated as starting up rather than partitioned.
     had_majority: bool,
-    /// When this node was last in a minority.
-    minority_at: Option<Moment>,
+    /// When this node was last in a minority partition.
+    minority_at: Option<MonotonicTime>,
 }
 
 impl ClusterState {
-    pub(super) fn new(now: Moment, owns_slots: bool, node_timeout_ms: u64) -> ClusterState {
+    pub(super) fn new(now: MonotonicTime, owns_slots: bool, node_timeout_ms: u64) -> ClusterState {
         let delay = if owns_slots { delay(START_DELAY_MS, node_timeout_ms) } else { 0 };
         ClusterState { up: false, starting_until: now.after(delay), had_majority: false, minority_at: None }
     }
@@ -35,9 +37,9 @@ impl ClusterState {
 }
 
 impl Engine {
-    /// Recomputes the state. It is ok if a majority of slot-owning primaries is reachable and, if required,
-    /// every slot is served.
-    pub(super) fn update_cluster_state(&mut self, now: Moment) {
+    /// Recomputes the cluster state. The state is `ok` if a majority of slot-owning primaries is reachable
+    /// and, when full coverage is required, every slot is served.
+    pub(super) fn update_cluster_state(&mut self, now: MonotonicTime) {
         let covered = !self.settings.require_full_coverage || self.topology.served_count() == SLOTS;
         let my_id = self.topology.my_id();
         // A node that has sent nothing since startup may be down.
@@ -65,7 +67,7 @@ impl Engine {
         }
     }
 
-    fn must_wait(&self, now: Moment) -> bool {
+    fn must_wait(&self, now: MonotonicTime) -> bool {
         // A lease proves that no other node was elected in the meantime.
         let rejoin = if self.topology.me().is_voter() {
             0

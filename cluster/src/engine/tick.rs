@@ -1,4 +1,4 @@
-//! Periodic work: opens links, pings idle peers, and suspects unresponsive ones.
+//! Periodic work: opens links, pings idle peers, and marks unresponsive peers as PFAIL.
 
 use rustidocs_runtime::rng::Rng;
 use shared::limits::TLS_HANDSHAKE_MS_MAX;
@@ -7,7 +7,7 @@ use shared::node_id::NodeId;
 use super::engine::Engine;
 use super::event::LinkId;
 use super::message::Message;
-use crate::topology::{Health, JoinStage, Member, Moment, OutboundLink};
+use crate::topology::{Health, JoinStage, Member, MonotonicTime, OutboundLink};
 
 /// Interval between random pings, in milliseconds. Each goes to the least recently seen of a few random
 /// peers.
@@ -25,7 +25,7 @@ const BACKOFF_MS_MAX: u64 = 1_000;
 const HANDSHAKE_MS_MIN: u64 = TLS_HANDSHAKE_MS_MAX;
 
 impl Engine {
-    pub(super) fn tick(&mut self, now: Moment, rng: &mut Rng) {
+    pub(super) fn tick(&mut self, now: MonotonicTime, rng: &mut Rng) {
         self.forgotten.retain(|_, until| *until > now);
         self.expire_handshakes(now);
         self.open_links(now);
@@ -38,7 +38,7 @@ impl Engine {
         self.suspect_unresponsive_peers(now, rng);
     }
 
-    pub(super) fn on_link_connected(&mut self, link: u64, now: Moment, rng: &mut Rng) {
+    pub(super) fn on_link_connected(&mut self, link: u64, now: MonotonicTime, rng: &mut Rng) {
         let Some(member) = self.links.get(&link).and_then(|&id| self.topology.member_mut(id)) else { return };
         member.contact.link = OutboundLink::Open { link, since: now };
         let id = member.id;
@@ -50,7 +50,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn on_link_closed(&mut self, link: u64, now: Moment) {
+    pub(super) fn on_link_closed(&mut self, link: u64, now: MonotonicTime) {
         let Some(id) = self.links.remove(&link) else { return };
         let Some(member) = self.topology.member_mut(id) else { return };
         let backoff_ms = match member.contact.link {
@@ -65,14 +65,14 @@ impl Engine {
         self.fail_if_stopped(id, now);
     }
 
-    pub(super) fn record_contact(&mut self, sender: NodeId, now: Moment) {
+    pub(super) fn record_contact(&mut self, sender: NodeId, now: MonotonicTime) {
         if let Some(member) = self.topology.member_mut(sender) {
             member.contact.heard = Some(now);
         }
     }
 
-    /// Sends a ping over the open link. During a handshake it may be a meet.
-    pub(super) fn ping(&mut self, id: NodeId, now: Moment, rng: &mut Rng) {
+    /// Sends a PING over the open link. During a handshake, may send a MEET instead.
+    pub(super) fn ping(&mut self, id: NodeId, now: MonotonicTime, rng: &mut Rng) {
         let heartbeat = self.heartbeat(Some(id), now, rng);
         let Some(member) = self.topology.member_mut(id) else { return };
         let Some(link) = member.contact.open_link() else { return };
@@ -84,7 +84,7 @@ impl Engine {
         self.send(LinkId::Out(link), message);
     }
 
-    fn expire_handshakes(&mut self, now: Moment) {
+    fn expire_handshakes(&mut self, now: MonotonicTime) {
         let timeout = self.settings.node_timeout_ms.max(HANDSHAKE_MS_MIN);
         for id in self.peers_where(
             |p| matches!(p.stage, JoinStage::Handshake { since, .. } if now.since(since) > timeout),
@@ -95,11 +95,11 @@ impl Engine {
     }
 
     /// True if this node should connect to a peer now.
-    pub fn has_links_to_open(&self, now: Moment) -> bool {
+    pub fn has_links_to_open(&self, now: MonotonicTime) -> bool {
         self.topology.peers().any(|peer| needs_link(peer, now))
     }
 
-    fn open_links(&mut self, now: Moment) {
+    fn open_links(&mut self, now: MonotonicTime) {
         for id in self.peers_where(|peer| needs_link(peer, now)) {
             if let Some(OutboundLink::Down { backoff_ms, .. }) =
                 self.topology.member(id).map(|m| m.contact.link)
@@ -109,7 +109,7 @@ impl Engine {
         }
     }
 
-    fn ping_least_recently_seen(&mut self, now: Moment, rng: &mut Rng) {
+    fn ping_least_recently_seen(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let mut candidates = self.peers_where(|p| p.has_joined() && p.contact.open_link().is_some());
         let looked_at = candidates.len().min(RANDOM_PING_CANDIDATES);
         shuffle_front(&mut candidates, looked_at, rng);
@@ -124,10 +124,10 @@ impl Engine {
         }
     }
 
-    /// Replaces links that may have failed silently. A link idle for half the node timeout is replaced while
-    /// there is still time. So is one with a pong outstanding for twice the node timeout, even if the peer's
-    /// own link is active, because it carries no lease grants either.
-    fn reset_stale_links(&mut self, now: Moment) {
+    /// Replaces links that may have failed silently. A link that is idle for half the node timeout is
+    /// replaced before the peer times out. A link whose ping is unanswered for twice the node timeout is also
+    /// replaced, even if the peer's own link is active, because no leases can be granted over it.
+    fn reset_stale_links(&mut self, now: MonotonicTime) {
         let timeout = self.settings.node_timeout_ms;
         let stale = |p: &Member| {
             let OutboundLink::Open { since, .. } = p.contact.link else { return false };
@@ -140,7 +140,7 @@ impl Engine {
         }
     }
 
-    fn ping_idle_peers(&mut self, now: Moment, rng: &mut Rng) {
+    fn ping_idle_peers(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let timeout = self.settings.node_timeout_ms / 2;
         let silent = |p: &Member| {
             p.has_joined()
@@ -153,7 +153,7 @@ impl Engine {
         }
     }
 
-    fn suspect_unresponsive_peers(&mut self, now: Moment, rng: &mut Rng) {
+    fn suspect_unresponsive_peers(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let timeout = self.settings.node_timeout_ms;
         let gone = |p: &Member| {
             p.has_joined() && p.is_reachable() && p.contact.silent_ms(now).is_some_and(|ms| ms > timeout)
@@ -163,20 +163,20 @@ impl Engine {
             if let Some(member) = self.topology.member_mut(id) {
                 member.health = Health::Suspected;
             }
-            // Suspicions are local and can be lost on restart, so they are not worth an fsync.
+            // PFAIL flags are local and safe to lose on restart, so they are not worth an fsync.
             tracing::warn!(%id, "PFAIL: no response within the node timeout");
             self.fail_by_majority(id, now);
         }
         if !suspects.is_empty() {
-            // The others may need this report for a majority.
+            // Other nodes may need this failure report to reach a majority.
             for id in self.peers_where(|p| p.is_voter() && p.is_reachable()) {
                 self.send_heartbeat(id, now, rng);
             }
         }
     }
 
-    /// Immediately sends this node's state and suspicions to a peer, without waiting for its pong.
-    pub(crate) fn send_heartbeat(&mut self, id: NodeId, now: Moment, rng: &mut Rng) {
+    /// Immediately sends this node's state and failure reports to a peer, without waiting for a pong.
+    pub(crate) fn send_heartbeat(&mut self, id: NodeId, now: MonotonicTime, rng: &mut Rng) {
         let Some(link) = self.topology.member(id).and_then(|m| m.contact.open_link()) else { return };
         let heartbeat = self.heartbeat(Some(id), now, rng);
         self.send(LinkId::Out(link), Message::Ping(heartbeat));
@@ -188,7 +188,7 @@ impl Engine {
     }
 }
 
-fn needs_link(peer: &Member, now: Moment) -> bool {
+fn needs_link(peer: &Member, now: MonotonicTime) -> bool {
     matches!(peer.contact.link, OutboundLink::Down { retry_at, .. } if retry_at <= now)
 }
 

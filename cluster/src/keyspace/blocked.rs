@@ -16,11 +16,11 @@ use tokio::sync::oneshot;
 
 /// The reason a blocked client was woken.
 pub enum WakeReason {
-    /// Its command has run.
+    /// The blocked command has been executed.
     Served {
         /// The encoded reply.
         reply: Vec<u8>,
-        /// The log generation containing its write, if anything was logged.
+        /// The log generation containing the command's write, if anything was logged.
         generation: Option<Generation>,
     },
     /// The client must retry the command itself, because its keys span several locks, or a key or slot has
@@ -40,11 +40,11 @@ pub struct BlockedClient {
     pub writes: bool,
     /// The client's protocol version.
     pub protocol: Protocol,
-    /// The reply channel. `None` once the client is served, and closed if it has given up.
+    /// The reply channel. `None` once the client is served, and closed if the client has stopped waiting.
     pub wake: Mutex<Option<oneshot::Sender<WakeReason>>>,
-    /// True if its keys span several locks (standalone mode only).
+    /// True if the request's keys span several partition locks (standalone mode only).
     pub retries: bool,
-    /// True if it is blocked in a consumer group, which is deleted along with the key's value.
+    /// True if the client is blocked on a consumer group, which is deleted along with the key's value.
     pub in_group: bool,
 }
 

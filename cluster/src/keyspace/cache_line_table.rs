@@ -5,17 +5,17 @@
 //! the entry. (hashbrown stores hashes separately and reads one more line.) See docs/internals/benchmarks.md
 //! for GET at pipeline depth 64 with a million keys.
 //!
-//! If an entry's line is full, it overflows to the next. Each full line counts these entries in `passed`, so
-//! a lookup knows where to stop and removal needs no tombstones.
+//! If an entry's cache line is full, the entry overflows into the next one. Each cache line counts its
+//! overflowed entries in `passed`, so lookups can stop early and removal needs no tombstones.
 
 use prefetch_index::prefetch_index;
 
 use super::entry::KeyEntry;
 
-/// Entries per line.
+/// Number of entries per cache line.
 const LANES: usize = 3;
 
-/// Maximum load factor, in sixths. Keeps most keys in their home line.
+/// Maximum load factor, in sixths. Keeps most keys in the bucket they hash to.
 const FULL_SIXTHS: usize = 5;
 
 /// One cache line, 64 bytes.
@@ -125,7 +125,7 @@ impl CacheLineTable {
         None
     }
 
-    /// Prefetches the line for an entry with this hash.
+    /// Prefetches the cache line for an entry with this hash.
     #[inline]
     pub fn prefetch_line(&self, hash: u64) {
         if !self.lines.is_empty() {
@@ -192,7 +192,7 @@ impl CacheLineTable {
         })
     }
 
-    /// Returns the total size of the lines in bytes.
+    /// Returns the total size of the buckets in bytes.
     pub fn memory(&self) -> usize {
         self.lines.len() * size_of::<Line>()
     }
@@ -238,11 +238,11 @@ mod tests {
     use crate::keyspace::entry::NEVER;
 
     #[test]
-    fn line_size_equals_cache_line() {
+    fn bucket_is_the_size_of_a_cache_line() {
         assert_eq!((size_of::<Line>(), align_of::<Line>()), (64, 64));
     }
 
-    /// A weak hash function that makes lines overflow and tags collide constantly.
+    /// A weak hash function that causes frequent bucket overflows and tag collisions.
     fn hash_of(entry: &KeyEntry) -> u64 {
         let key = u64::from(entry.key()[0]);
         ((key % 3) << 48) | (key % 5)

@@ -6,7 +6,7 @@
 use lz4_flex::block;
 use shared::limits::COMPRESSED_VALUE_BYTES;
 
-/// Compresses a value, if that saves at least an eighth.
+/// Compresses a value, provided that this reduces its size by at least one eighth.
 pub(super) fn compress(value: &[u8]) -> Option<Vec<u8>> {
     let compressed =
         COMPRESSED_VALUE_BYTES.contains(&value.len()).then(|| block::compress_prepend_size(value));
@@ -28,8 +28,8 @@ pub(super) fn decompress(compressed: &[u8], plain: &mut Vec<u8>) {
     }
 }
 
-/// Only [`compress`] writes these bytes, so memory itself is corrupt. Continuing would spread the corruption
-/// to the log, which still has the correct value.
+/// Aborts when decompression fails. Only [`compress`] writes these bytes, so a failure indicates memory
+/// corruption. Continuing would spread the corruption to the log, which still has the correct value.
 fn abort_on_corruption() -> ! {
     tracing::error!(
         "a compressed value is corrupted in memory; exiting so that the next start recovers it from the log"

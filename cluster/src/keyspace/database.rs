@@ -35,8 +35,8 @@ impl Database {
         self.0.into()
     }
 
-    /// Returns true if a key with this name is stored without a prefix. In database 0, only a name that looks
-    /// like a prefixed key gets one.
+    /// Returns true if a key with this name is stored without a prefix. In database 0, a prefix is added only
+    /// if the name could be mistaken for a prefixed key.
     #[inline]
     pub fn is_stored_unprefixed(self, name: &[u8]) -> bool {
         self == Database::FIRST && !has_prefix(name)

@@ -1,4 +1,4 @@
-//! Per-slot operations on an entire database: the steps of FLUSHDB and SWAPDB, also used by the log.
+//! Per-slot implementations of FLUSHDB and SWAPDB, also used for log replay.
 
 use shared::slot::Slot;
 
@@ -34,7 +34,7 @@ impl Partition {
 }
 
 impl KeyEntry {
-    /// Returns the entry under a new key.
+    /// Returns the entry with its key replaced.
     pub fn renamed(self, key: &[u8]) -> KeyEntry {
         match self {
             KeyEntry::Str(string) => KeyEntry::Str(string.with_key_and_expiry(key, string.expiry())),

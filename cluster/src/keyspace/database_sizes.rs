@@ -11,7 +11,8 @@ pub struct Size {
     pub volatile: usize,
 }
 
-/// Sizes of all databases but the first, which is derived from the total so its keys cost one comparison.
+/// Sizes of all databases except database 0. Its size is derived from the total, so tracking its keys costs
+/// only one comparison.
 #[derive(Default)]
 pub(super) struct DatabaseSizes {
     /// Sorted, omitting empty databases.

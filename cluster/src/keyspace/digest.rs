@@ -1,7 +1,7 @@
 //! Key digests, which nodes compare instead of sending the keys.
 //!
-//! A digest covers everything that is visible to clients or affects later effects: key, expiry and value. It
-//! is independent of the encoding, hash or set order, and the access clock.
+//! A digest covers everything that is visible to clients or affects later writes: key, expiry and value. It
+//! is independent of the encoding, the order of hash fields or set members, and the access clock.
 //!
 //! We use our own hash function so that nodes built with different library versions agree. It does not resist
 //! deliberate collisions.
@@ -12,7 +12,7 @@ use super::value::{Stream, Value};
 
 /// Returns an entry's digest. Digests are combined by wrapping addition, in any order.
 pub fn digest(entry: &KeyEntry) -> u64 {
-    let mut mixer = Mixer::new();
+    let mut mixer = DigestHasher::new();
     mixer.bytes(entry.key());
     mixer.word(entry.expiry());
     content_digest(entry, mixer)
@@ -21,12 +21,12 @@ pub fn digest(entry: &KeyEntry) -> u64 {
 /// Returns a digest of the value and whether it has an expiry. The expiry itself is excluded, because it
 /// shifts by a few milliseconds when a key migrates.
 pub fn value_digest(entry: &KeyEntry) -> u64 {
-    let mut mixer = Mixer::new();
+    let mut mixer = DigestHasher::new();
     mixer.word(u64::from(entry.expiry() == NEVER));
     content_digest(entry, mixer)
 }
 
-fn content_digest(entry: &KeyEntry, mut mixer: Mixer) -> u64 {
+fn content_digest(entry: &KeyEntry, mut mixer: DigestHasher) -> u64 {
     match entry {
         KeyEntry::Str(string) => {
             mixer.word(0);
@@ -40,12 +40,12 @@ fn content_digest(entry: &KeyEntry, mut mixer: Mixer) -> u64 {
     mixer.finish()
 }
 
-fn mix_value(value: &Value, mixer: &mut Mixer) {
+fn mix_value(value: &Value, mixer: &mut DigestHasher) {
     match value {
         Value::Hash(hash) => {
             mixer.word(hash.len() as u64);
             let fields = hash.iter().map(|(name, value)| {
-                let mut mixer = Mixer::new();
+                let mut mixer = DigestHasher::new();
                 mixer.bytes(name);
                 mixer.bytes(value);
                 // A field with no expiry keeps the digest it had before field expiration was added.
@@ -57,7 +57,7 @@ fn mix_value(value: &Value, mixer: &mut Mixer) {
         Value::Set(set) => {
             mixer.word(set.len() as u64);
             let members = set.iter().map(|member| {
-                let mut mixer = Mixer::new();
+                let mut mixer = DigestHasher::new();
                 mixer.bytes(&member);
                 mixer.finish()
             });
@@ -72,8 +72,8 @@ fn mix_value(value: &Value, mixer: &mut Mixer) {
     }
 }
 
-fn mix_stream(stream: &Stream, mixer: &mut Mixer) {
-    let id = |mixer: &mut Mixer, id: StreamId| {
+fn mix_stream(stream: &Stream, mixer: &mut DigestHasher) {
+    let id = |mixer: &mut DigestHasher, id: StreamId| {
         mixer.word(id.ms);
         mixer.word(id.seq);
     };
@@ -107,13 +107,13 @@ fn mix_stream(stream: &Stream, mixer: &mut Mixer) {
     }
 }
 
-/// Mixes words into one. Each step is bijective in both the state and the word, so inputs that differ in a
-/// single word always have different digests.
-struct Mixer(u64);
+/// Mixes a sequence of integer words into a single hash. Each step is bijective in both the state and the
+/// input word, so inputs that differ in a single word always have different digests.
+struct DigestHasher(u64);
 
-impl Mixer {
-    fn new() -> Mixer {
-        Mixer(0x9E37_79B9_7F4A_7C15)
+impl DigestHasher {
+    fn new() -> DigestHasher {
+        DigestHasher(0x9E37_79B9_7F4A_7C15)
     }
 
     #[inline]
@@ -234,7 +234,7 @@ mod tests {
         }
 
         #[test]
-        fn added_or_changed_byte_changes_digest_for_every_type(
+        fn digest_detects_single_byte_changes_for_every_type(
             mut texts in vec(text(), 2..10), other in text(), at: Index, change in 1_u8..,
         ) {
             let whole = |texts: &[Text]| {
@@ -263,7 +263,7 @@ mod tests {
             texts.iter_mut().zip(0_u8..).for_each(|(text, number)| text.insert(0, number));
             let before = whole(&texts);
             let place = at.index(texts[0].len());
-            // The first byte keeps them unique.
+            // Leave the first byte unchanged so that the strings stay unique.
             if place > 0 { texts[0][place] ^= change } else { texts[0].push(change) }
             let after = whole(&texts);
             for (before, after) in before.iter().zip(after) {

@@ -29,7 +29,7 @@ pub fn dump(entry: &KeyEntry, out: &mut Vec<u8>) {
 ///
 /// # Errors
 ///
-/// The dump is empty, has an unknown type, or is corrupt. The message says which.
+/// The dump is empty, has an unknown type, or is corrupt. The error message gives the cause.
 pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<KeyEntry, String> {
     match dumped {
         [STRING, value @ ..] => Ok(KeyEntry::string(key, value, deadline, clock)),
@@ -38,8 +38,8 @@ pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<K
     }
 }
 
-/// Appends the effect that restores an entry: `SET key value`, with `PXAT deadline` if it has one, or
-/// `RESTORE key deadline dump REPLACE ABSTTL`, with deadline 0 for none.
+/// Appends the command that restores an entry. This is either `SET key value`, plus `PXAT deadline` if the
+/// key has an expiry, or `RESTORE key deadline dump REPLACE ABSTTL`, where a deadline of 0 means no expiry.
 pub fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) {
     if let KeyEntry::Str(string) = entry {
         let expires = entry.expiry() != NEVER;
@@ -58,7 +58,7 @@ pub fn write_restore(entry: &KeyEntry, out: &mut Vec<u8>) {
     write_restore_from_dump(entry.key(), entry.expiry(), dumped, out);
 }
 
-/// Appends the effect that restores a key from a dump. Pass [`NEVER`] for no expiry.
+/// Appends the command that restores a key from a dump. Pass [`NEVER`] for no expiry.
 pub fn write_restore_from_dump(key: &[u8], deadline: u64, dumped: Vec<u8>, out: &mut Vec<u8>) {
     let deadline = if deadline == NEVER { 0 } else { deadline };
     write::array(out, 6);

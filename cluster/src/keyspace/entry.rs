@@ -203,7 +203,7 @@ impl KeyEntry {
         }
     }
 
-    /// Remeasures an object after a change. Returns the old and new sizes in bytes.
+    /// Recomputes an object's size after a change. Returns the old and new sizes in bytes.
     pub fn remeasure(&mut self) -> (usize, usize) {
         let before = self.memory();
         if let KeyEntry::Object(object) = self {
@@ -214,7 +214,7 @@ impl KeyEntry {
 }
 
 impl Object {
-    /// Returns the object under a new key.
+    /// Returns the object with its key replaced.
     pub fn with_key(mut self: Box<Object>, key: &[u8]) -> KeyEntry {
         self.key = key.into();
         self.measure();

@@ -1,7 +1,7 @@
-//! A partition's hashes with expiring fields, ordered by when they are next due.
+//! A partition's hashes with expiring fields, ordered by the time of their next expiry check.
 //!
-//! Each such hash has exactly one item here and stores its time ([`Hash::scheduled_at`]), so no stale items
-//! accumulate, however often expiries change.
+//! Each hash with expiring fields has exactly one item in the queue and stores its own scheduled time
+//! ([`Hash::scheduled_at`]), so stale items never accumulate, no matter how often expiries change.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,7 @@ impl ExpiringHashes {
         }
     }
 
-    /// Unschedules an entry that is leaving the partition.
+    /// Unschedules an entry that is being removed from the partition.
     #[inline]
     pub(super) fn unschedule(&mut self, slot: Slot, entry: &KeyEntry, hasher: KeyHasher) {
         if let Some(time) = entry.as_hash().map(|hash| hash.scheduled_at()).filter(|time| *time != NEVER) {

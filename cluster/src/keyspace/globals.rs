@@ -1,8 +1,8 @@
-//! Globals: small per-shard values that belong to no slot, such as users.
+//! Globals: small per-shard values that are not associated with any slot, such as ACL users.
 //!
-//! They are stored and replicated with slot 0, whichever node owns it: each change is an effect in its log,
-//! and all globals form one entry in its base. They are not keys, so they survive FLUSHALL and stay behind
-//! when the slot moves.
+//! Globals are stored and replicated with slot 0, regardless of which node owns that slot. Each change is a
+//! record in the slot's log, and all globals share one entry in its base file. They are not keys, so they
+//! survive FLUSHALL and do not migrate with the slot.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,10 +18,11 @@ use super::value::codec::{bytes_at, put_bytes};
 /// Maximum size of a global in bytes. Each change logs the entire value.
 pub const GLOBAL_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Prefix of the `SETGLOBAL name value` effect. No command has this name.
+/// Prefix of the `SETGLOBAL name value` log record. No client command has this name.
 const EFFECT: &[u8] = b"*3\r\n$9\r\nSETGLOBAL\r\n";
 
-/// Prefix of the globals entry in a base. It cannot start a key entry, because no key is that long.
+/// Prefix of the globals entry in a base file. It cannot be confused with a key entry, because it would
+/// encode an impossible key length.
 const ENTRY: [u8; 12] = [0xff; 12];
 
 /// The name of a global.
@@ -53,7 +54,7 @@ impl Global {
         }
     }
 
-    /// Returns the effect that sets this global. It must be logged on its own.
+    /// Returns the log record that sets this global. The record must be appended on its own.
     pub fn effect(self, value: &[u8]) -> Vec<u8> {
         let mut effect = EFFECT.to_vec();
         write::bulk(&mut effect, self.name());
@@ -62,12 +63,12 @@ impl Global {
     }
 }
 
-/// Returns true if a logged effect changes a global.
+/// Returns true if a log record changes a global.
 pub fn is_effect(effect: &[u8]) -> bool {
     effect.starts_with(EFFECT)
 }
 
-/// Returns true if a base entry holds the globals.
+/// Returns true if a base file entry holds the globals.
 pub fn is_entry(entry: &[u8]) -> bool {
     entry.starts_with(&ENTRY)
 }
@@ -87,8 +88,8 @@ impl Globals {
         Arc::clone(&self.values.read()[global as usize])
     }
 
-    /// Returns a value's version, which starts at 0 and increases on each change. Later reads are at least
-    /// that recent.
+    /// Returns a value's version, which starts at 0 and increases on each change. Subsequent reads return
+    /// this version or a newer one.
     #[inline]
     pub fn version(&self, global: Global) -> u64 {
         self.versions[global as usize].load(Ordering::Acquire)
@@ -113,13 +114,14 @@ impl Globals {
         self.changing.lock()
     }
 
-    /// Locks the globals if stored with this slot, to keep them consistent with a cut of its log.
+    /// Locks the globals if they are stored with this slot, so that a snapshot of them matches the slot's log
+    /// position.
     pub(crate) fn lock_for_slot(&self, slot: Slot) -> Option<MutexGuard<'_, ()>> {
         (slot == Global::slot()).then(|| self.lock())
     }
 
-    /// Returns the globals entry for a slot's base, if they are stored with that slot and any is set. It is
-    /// the slot's first entry.
+    /// Returns the base file entry for the globals, if they are stored with the given slot and at least one
+    /// is set. This entry precedes the slot's keys.
     pub(crate) fn entry(&self, slot: Slot) -> Option<Vec<u8>> {
         if slot != Global::slot() {
             return None;

@@ -8,7 +8,7 @@
 //!   clocks; `compression`: compression of long strings.
 //! - [`database`]: numbered databases as key prefixes; [`database_sizes`]: their key counts;
 //!   `database_ops`: database-wide operations.
-//! - [`globals`]: values that belong to no slot.
+//! - [`globals`]: values not associated with any slot.
 //! - [`prefetch`]: memory prefetching for lookups.
 //! - [`value`]: non-string value types.
 //! - [`wheel`]: key expiry; [`sieve`]: SIEVE eviction order.
@@ -79,19 +79,19 @@ struct Cell {
     stats: PartitionStats,
 }
 
-/// Maximum number of keys with short values for which lookups mostly hit the CPU cache.
+/// The key count up to which lookups mostly hit the CPU cache, assuming short values.
 const NEAR_KEYS_MAX: usize = 8_192;
 
 /// All keys on a node.
 pub struct Keyspace {
-    /// The values that belong to no slot.
+    /// Values not associated with any slot.
     pub globals: globals::Globals,
     cells: Box<[Cell]>,
     /// Held shared when locking several partitions in ascending order, and exclusively by scripts.
     order: RwLock<()>,
     hasher: KeyHasher,
     large: AtomicBool,
-    /// The clients that cache keys.
+    /// Clients that use client-side caching.
     pub trackers: Trackers,
     /// True after `DEBUG SET-ACTIVE-EXPIRE 0`: expired keys remain until accessed.
     pub expires_lazily: AtomicBool,
@@ -126,8 +126,8 @@ impl Keyspace {
         self.large.store(self.len() > NEAR_KEYS_MAX, Ordering::Relaxed);
     }
 
-    /// Locks the partition with this index (0 to 255). While a thread holds one, it may lock only higher
-    /// ones.
+    /// Locks the partition with this index (0 to 255). A thread that already holds a partition lock may only
+    /// lock partitions with higher indices.
     #[inline]
     pub fn lock(&self, partition: usize) -> PartitionGuard<'_> {
         let cell = &self.cells[partition];

@@ -1,4 +1,4 @@
-//! The data behind one lock: the tables and related state for 64 adjacent slots.
+//! A partition: the tables and related state for 64 adjacent slots, protected by a single lock.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -35,7 +35,7 @@ pub struct Partition {
     wheel: TimingWheel,
     /// Hashes with expiring fields.
     expiring_hashes: ExpiringHashes,
-    /// Eviction order under `allkeys-sieve`. Each key has at least one ticket.
+    /// The eviction queue for `allkeys-sieve`. Each key appears in it at least once.
     sieve: Option<Box<Sieve>>,
     /// Number of lookup hits.
     pub hits: u64,
@@ -51,7 +51,7 @@ pub struct Partition {
     pub tracked: TrackingTable,
     /// Clients blocked on keys.
     pub blocked: BlockedClients,
-    /// Keys in transit to another node. Commands cannot access them until they arrive.
+    /// Keys being transferred to another node. Commands cannot access them until the transfer finishes.
     pub in_transit: Vec<Box<[u8]>>,
 }
 
@@ -103,7 +103,7 @@ impl Partition {
         self.hasher
     }
 
-    /// Returns the state of a slot's keys here.
+    /// Returns the state of a slot's keys on this node.
     pub fn slot_keys(&self, slot: Slot) -> SlotKeys {
         match (self.table(slot).is_empty(), self.count_in_slot(slot)) {
             (true, _) => SlotKeys::None,
@@ -137,7 +137,7 @@ impl Partition {
         self.notify_changed_by(slot, key, NO_CLIENT);
     }
 
-    /// Variant for a change made by the given client.
+    /// Like [`Partition::notify_changed`], but attributes the change to the given client.
     #[inline]
     pub fn notify_changed_by(&mut self, slot: Slot, key: &[u8], writer: u64) {
         self.watched.mark_changed(key);
@@ -156,7 +156,7 @@ impl Partition {
         self.table(slot).at(position)
     }
 
-    /// Modifies and remeasures the entry at a position.
+    /// Modifies the entry at a position and recomputes its size.
     #[inline]
     pub fn change<R>(
         &mut self,
@@ -178,8 +178,8 @@ impl Partition {
         self.table_mut(slot).at_mut(position)
     }
 
-    /// Remeasures a key after an in-place change. If the value is now empty, removes the key and returns
-    /// true. `position` is from before the change, and is usually still valid.
+    /// Recomputes a key's size after an in-place change. If the value is now empty, removes the key and
+    /// returns true. `position` is the key's position before the change, which is usually still valid.
     pub fn finish_edit(&mut self, slot: Slot, key: &[u8], position: EntryPosition) -> bool {
         let there = self.at(slot, position).is_some_and(|entry| entry.key() == key);
         let Some(position) = (if there { Some(position) } else { self.find(slot, key) }) else {
@@ -265,7 +265,7 @@ impl Partition {
         }
     }
 
-    /// Adds an expiry to the wheel.
+    /// Adds an expiry to the timing wheel.
     fn schedule_expiry(&mut self, slot: Slot, hash: u64, deadline: u64) {
         self.wheel.insert(ExpiringKey::new(hash, slot.index() % SLOTS_PER_PARTITION, deadline));
         let (tables, hasher) = (&self.tables, self.hasher);
@@ -300,7 +300,8 @@ impl Partition {
         more
     }
 
-    /// Returns a hash with expired fields. The caller must finish editing, postpone or remove it.
+    /// Returns the next hash with expired fields. The caller must then either finish editing the hash,
+    /// postpone it or remove it.
     pub fn next_due_hash(&mut self, now_ms: u64) -> Option<(Slot, EntryPosition)> {
         loop {
             let (slot, hash) = self.expiring_hashes.pop_due(now_ms)?;
@@ -359,8 +360,8 @@ impl Partition {
         });
     }
 
-    /// Advances the SIEVE hand by one ticket, returning its key if it should be evicted. The caller must
-    /// remove the key or [`Partition::enqueue`] it again.
+    /// Advances the SIEVE cursor by one queue item, and returns that item's key if it should be evicted. The
+    /// caller must remove the key or [`Partition::enqueue`] it again.
     pub fn move_hand(&mut self) -> Option<Box<[u8]>> {
         let ticket = self.sieve.as_mut()?.ahead.pop_front()?;
         let position = self.table(ticket.slot).find_hash(ticket.hash(), self.hasher).next()?;
@@ -373,18 +374,18 @@ impl Partition {
         None
     }
 
-    /// Rewinds the SIEVE hand to the oldest key.
+    /// Resets the SIEVE cursor to the oldest key.
     pub fn rewind_hand(&mut self) {
         self.sieve.iter_mut().for_each(|sieve| sieve.rewind());
     }
 
-    /// Returns the total number of SIEVE tickets, and the number ahead of the hand.
+    /// Returns the length of the SIEVE queue and the number of items left to scan in the current pass.
     #[inline]
     pub fn sieve_len(&self) -> (usize, usize) {
         self.sieve.as_ref().map_or((0, 0), |sieve| (sieve.len(), sieve.ahead.len()))
     }
 
-    /// Re-adds a slot's expiries to the wheel, since keys that came due earlier may have been skipped.
+    /// Re-adds a slot's expiries to the timing wheel, since keys that expired earlier may have been skipped.
     pub fn reschedule_slot_expiries(&mut self, slot: Slot) {
         let deadlines: Vec<(u64, u64)> = self
             .table(slot)
@@ -499,7 +500,8 @@ pub struct PartitionStats {
     misses: AtomicU64,
     expired: AtomicU64,
     expired_fields: AtomicU64,
-    /// [`Partition::sieve_len`]. Only updated on unlock if there is a queue.
+    /// The result of [`Partition::sieve_len`]. Updated on unlock, but only if the partition has a SIEVE
+    /// queue.
     sieve: [AtomicUsize; 2],
     /// Sizes of all databases except the first. Updated together with `keys` and `volatile`.
     others: Mutex<Vec<(Database, Size)>>,
@@ -541,7 +543,7 @@ impl PartitionStats {
         self.sieve[1].store(ahead, Ordering::Relaxed);
     }
 
-    /// Returns the total number of SIEVE tickets, and the number ahead of the hand.
+    /// Returns the length of the SIEVE queue and the number of items left to scan in the current pass.
     pub fn sieve_len(&self) -> (usize, usize) {
         (self.sieve[0].load(Ordering::Relaxed), self.sieve[1].load(Ordering::Relaxed))
     }

@@ -5,7 +5,8 @@ use shared::slot::Slot;
 use super::Keyspace;
 
 impl Keyspace {
-    /// Prefetches a key's table line. Returns the arguments for [`Keyspace::prefetch_entry`].
+    /// Prefetches the cache line that holds a key's bucket. Returns the arguments for
+    /// [`Keyspace::prefetch_entry`].
     #[inline]
     pub fn prefetch_line(&self, key: &[u8]) -> (Slot, u64) {
         let (slot, hash) = (Slot::for_key(key), self.hasher.hash(key));

@@ -1,23 +1,25 @@
 //! A partition's SIEVE queue (Zhang et al., "SIEVE is Simpler than LRU", NSDI 2024).
 //!
-//! Keys are kept in insertion order, and a hand moves from oldest to newest. It evicts keys not accessed
-//! since its last pass and leaves the rest in place. Keys used only once are thus evicted quickly, and a scan
-//! does not displace the others.
+//! Keys are kept in insertion order, and a cursor (the paper's "hand") moves from oldest to newest. It evicts
+//! keys not accessed since its last pass and leaves the rest in place. Keys used only once are thus evicted
+//! quickly, and a scan does not displace frequently used keys.
 //!
-//! Entries have no list pointers, so other policies pay nothing. Instead, the queue holds tickets that
-//! identify keys by hash. A removed key's ticket remains until the hand or a sweep finds it.
+//! Entries have no list pointers, so other eviction policies incur no overhead. Instead, each queue item is a
+//! [`Ticket`] that identifies a key by hash. A removed key's item stays in the queue until an eviction pass
+//! or a sweep discards it.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use shared::slot::Slot;
 
-/// The access clock of a key not accessed since insertion or the hand's last pass. Any access changes it.
+/// The access clock value of a key that has not been accessed since it was inserted or since the last
+/// eviction pass. Any access overwrites this value.
 pub const UNVISITED: u32 = 0;
 
 /// Size of a queue item in bytes.
 pub const TICKET_BYTES: usize = size_of::<Ticket>();
 
-/// Stale tickets allowed before any sweep.
+/// Number of stale queue items tolerated before sweeping.
 const SLACK: usize = 64;
 
 /// A key's item in the queue.
@@ -38,7 +40,7 @@ impl Ticket {
     }
 }
 
-/// The queue, split at the hand. Both halves are ordered oldest first.
+/// The SIEVE queue, split in two at the eviction cursor. Both parts are ordered oldest first.
 #[derive(Default)]
 pub(super) struct Sieve {
     pub(super) behind: VecDeque<Ticket>,
@@ -50,14 +52,14 @@ impl Sieve {
         self.behind.len() + self.ahead.len()
     }
 
-    /// Moves the hand back to the oldest ticket.
+    /// Moves the eviction cursor back to the oldest item.
     pub(super) fn rewind(&mut self) {
         self.behind.append(&mut self.ahead);
         self.ahead = std::mem::take(&mut self.behind);
     }
 
-    /// Limits the queue to about twice `keys` tickets. A key that was removed and set again has several
-    /// tickets, and keeps the oldest.
+    /// Drops stale items to limit the queue length to about twice `keys`. A key that was removed and set
+    /// again has several items, of which only the oldest is kept.
     pub(super) fn sweep(&mut self, keys: usize, has_key: impl Fn(Ticket) -> bool) {
         if self.len() <= 2 * keys + SLACK {
             return;
@@ -91,7 +93,7 @@ mod tests {
         partition.remove(slot, partition.find(slot, &key).unwrap());
     }
 
-    /// Moves the hand to the end, and returns the evicted keys.
+    /// Runs an eviction pass to the end of the queue and returns the evicted keys.
     fn pass(partition: &mut Partition) -> Vec<u8> {
         let mut evicted = Vec::new();
         while partition.sieve_len().1 > 0 {

@@ -10,14 +10,15 @@ use super::KeyHasher;
 use super::cache_line_table::CacheLineTable;
 use super::entry::KeyEntry;
 
-/// Maximum entries per leaf before it splits. They fill 512 lines, which bounds the cost of a split.
+/// Maximum number of entries in a leaf before it splits. A full leaf occupies 512 cache lines, which bounds
+/// the cost of a split.
 const LEAF_ENTRIES_MAX: usize = 1_280;
 
 /// Maximum split depth. Beyond it, a leaf grows as a plain table (2^32 leaves would never fit in memory).
 const DEPTH_MAX: u32 = 32;
 
-/// Bits in a hash's scan position. With the slot bits, they form a 53-bit cursor, which clients that store
-/// numbers as floats can represent exactly.
+/// Number of bits in a hash's scan position. Combined with the slot bits, this gives a 53-bit cursor, which
+/// is exactly representable even in clients that store numbers as floats.
 pub const ORDER_BITS: u32 = 39;
 const _: () = assert!(SLOTS << ORDER_BITS == 1 << f64::MANTISSA_DIGITS);
 
@@ -87,7 +88,7 @@ impl SlotTable {
         Some(EntryPosition { leaf, index })
     }
 
-    /// Prefetches the line for a key with this hash.
+    /// Prefetches the cache line for a key with this hash.
     #[inline]
     pub fn prefetch_line(&self, hash: u64) {
         self.table(hash).prefetch_line(hash);
@@ -185,7 +186,7 @@ impl SlotTable {
         (0..positions).find_map(|step| table.get((start + step) % positions))
     }
 
-    /// Returns the positions of keys with this hash. Only one, barring a 64-bit collision.
+    /// Returns the positions of keys with this hash. There is at most one, unless two 64-bit hashes collide.
     pub fn find_hash(&self, hash: u64, hasher: KeyHasher) -> impl Iterator<Item = EntryPosition> {
         let (leaf, table) = match &self.0 {
             TableLayout::One(table) => (0, table),

@@ -15,7 +15,7 @@ use shared::slot::Slot;
 
 use super::database::Database;
 
-/// Key bytes that count as one extra read.
+/// For the table's size accounting, a key counts as one extra tracked read per this many bytes.
 const BYTES_PER_READ: usize = 128;
 
 /// Writer ID for changes not made by a client. Client IDs start at 1.
@@ -59,7 +59,7 @@ type Readers = BTreeMap<Box<[u8]>, Vec<Weak<dyn Tracker>>>;
 /// A client in BCAST mode.
 struct Broadcast {
     tracker: Weak<dyn Tracker>,
-    /// Keys changed under the current lock, sent in a single message.
+    /// Keys changed while the current lock is held. They are sent in a single invalidation message.
     names: BTreeSet<Box<[u8]>>,
 }
 
@@ -105,7 +105,7 @@ impl TrackingTable {
         self.unsettled = true;
     }
 
-    /// Notifies clients that may have cached a stored key that `writer` changed it.
+    /// Sends invalidations to clients that may have cached a stored key, after `writer` has changed it.
     #[inline]
     pub fn notify_changed(&mut self, slot: Slot, key: &[u8], writer: u64) {
         if self.size.keys + self.broadcasts.len() > 0 {

@@ -6,7 +6,7 @@
 //! Removing a key or changing its expiry leaves the old entry behind, so callers must check fired entries
 //! against the key. [`TimingWheel::sweep`] drops stale entries once they are the majority.
 
-/// Tick length in milliseconds. A key may fire this late.
+/// Tick length in milliseconds, which is also the maximum delay before an expired key is reported.
 pub const TICK_MS: u64 = 8;
 
 const LEVELS: usize = 6;
@@ -35,7 +35,7 @@ impl ExpiringKey {
         ExpiringKey { hash, packed: deadline << SLOT_BITS | slot_index as u64 }
     }
 
-    /// Returns the expiry in Unix milliseconds, clamped at the year 9 million.
+    /// Returns the expiry in Unix milliseconds, capped at about 9 million years after the epoch.
     pub fn expiry_ms(&self) -> u64 {
         self.packed >> SLOT_BITS
     }

@@ -1,5 +1,5 @@
-//! A node with corrupt files serves its intact ranges and rejects anything that would treat a damaged range
-//! as empty.
+//! Handling of corrupt log files. The node keeps serving intact slot ranges, and rejects any request that
+//! would treat a damaged range as empty.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ use crate::command::keys::reads_by_pattern;
 use crate::command::{Args, CommandError, CommandSpec, flag};
 use crate::config::Config;
 
-/// Commands that would copy a range to another node, or replace it.
+/// Commands that would copy a slot range to another node or overwrite it.
 const COPYING: [&str; 5] = ["replsync", "sync", "slotsync", "replicaof", "slaveof"];
 
 /// `CLUSTER` subcommands that read or move a slot's keys.
@@ -23,12 +23,12 @@ pub fn log_dir(config: &Config) -> PathBuf {
     config.dir.join(&config.appenddirname)
 }
 
-/// Performs automatic repairs. If another node has all saved data (`has_copy`), damaged ranges will be synced
-/// from it. Otherwise they are left untouched and returned.
+/// Performs automatic repairs. If another node has all saved data (`has_copy`), damaged slot ranges will be
+/// resynced from that node. Otherwise, this function leaves them untouched and returns them.
 ///
 /// # Errors
 ///
-/// The journal is damaged and no copy exists, or file I/O fails.
+/// The journal is damaged and no other node has the data, or file I/O fails.
 pub fn auto_repair(config: &Config, has_copy: bool) -> Result<Vec<usize>, persistence::Error> {
     let remedy = if has_copy { RepairMode::Receive } else { RepairMode::Lossless };
     let RepairReport { notes, left } = persistence::repair(&log_dir(config), remedy)?;
@@ -40,7 +40,7 @@ pub fn auto_repair(config: &Config, has_copy: bool) -> Result<Vec<usize>, persis
 }
 
 impl Log {
-    /// Returns true if any range is unavailable.
+    /// Returns true if any slot range is unavailable because of corruption.
     #[inline]
     pub fn is_damaged(&self) -> bool {
         !self.damaged.is_empty()
@@ -51,11 +51,11 @@ impl Log {
         self.damaged.iter().map(|range| slots_of(*range)).collect::<Vec<_>>().join(",")
     }
 
-    /// Rejects requests that need a damaged range.
+    /// Rejects requests that access a damaged slot range.
     ///
     /// # Errors
     ///
-    /// `DAMAGED`, listing the slots.
+    /// Returns a `DAMAGED` error that lists the affected slots.
     #[cold]
     pub fn check_damage(&self, spec: &CommandSpec, args: &Args<'_>) -> Result<(), CommandError> {
         let (mut has_keys, mut needs) = (false, false);
@@ -75,7 +75,7 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// `DAMAGED`, listing the slots.
+    /// Returns a `DAMAGED` error that lists the affected slots.
     pub fn check_slot(&self, slot: Slot) -> Result<(), CommandError> {
         if self.damaged.contains(&slot.range()) { Err(self.damaged_error()) } else { Ok(()) }
     }

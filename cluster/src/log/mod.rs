@@ -1,6 +1,6 @@
-//! The node's log: appends effects and rewrites ranges as they grow.
+//! The node's append-only log. Records writes, and rewrites each slot range's log as it grows.
 //!
-//! - [`replay`]: restores the keyspace. [`damage`]: ranges that cannot be restored.
+//! - [`replay`]: restores the keyspace. [`damage`]: handles slot ranges that cannot be restored.
 
 pub mod damage;
 pub mod replay;
@@ -25,7 +25,7 @@ const REWRITE_LOOK_MS: u64 = 500;
 /// The node's log. Stores nothing unless `appendonly` is on.
 pub struct Log {
     store: Option<Store>,
-    /// Ranges that cannot be served.
+    /// Slot ranges that cannot be served because their files are corrupt.
     damaged: Vec<usize>,
     /// Number of BGREWRITEAOF calls.
     asks: AtomicU64,
@@ -39,7 +39,8 @@ pub struct Log {
     saved_s: AtomicU64,
     /// Per-range locks for [`Log::lock_intake`].
     intake: [Mutex<()>; RANGES],
-    /// While [`Log::with_frozen_offset`] runs, the log's end offset before the call; otherwise `u64::MAX`.
+    /// The log's end offset at the start of the current [`Log::with_frozen_offset`] call, or `u64::MAX` if no
+    /// call is in progress.
     applied_up_to: AtomicU64,
 }
 
@@ -86,8 +87,8 @@ impl Log {
         Ok(log)
     }
 
-    /// Appends effects to a slot's log. Called under the partition lock, so log order matches execution
-    /// order.
+    /// Appends encoded commands to a slot's log. Called under the partition lock, so log order matches
+    /// execution order.
     ///
     /// # Errors
     ///
@@ -107,7 +108,8 @@ impl Log {
         }
     }
 
-    /// Appends one write's effects to several slots' logs. Either all or none survive a crash.
+    /// Atomically appends a multi-slot write to the logs of its slots. After a crash, either all of its
+    /// records are present or none are.
     ///
     /// # Errors
     ///
@@ -122,7 +124,7 @@ impl Log {
             .transpose()
     }
 
-    /// Injected bug: the reply is sent just before its effects are logged.
+    /// Injected bug: the reply is sent just before the write is logged.
     #[cfg(feature = "sim")]
     fn append_later(&self, slot: Slot, effects: &[u8]) -> Option<AppendOutcome> {
         let (store, effects) = (self.store.clone()?, effects.to_owned());
@@ -207,8 +209,8 @@ impl Log {
         }
     }
 
-    /// Rewrites ranges that outgrow their base files or are queued by BGREWRITEAOF, until shutdown. Blocks
-    /// the thread.
+    /// Runs until shutdown, rewriting each slot range whose log has outgrown its base file or that was queued
+    /// by BGREWRITEAOF. Blocks the thread.
     pub async fn run_rewriter(&self, keyspace: &Keyspace) {
         let Some(store) = &self.store else { return };
         loop {
@@ -224,7 +226,8 @@ impl Log {
             };
             let asks = self.asks.load(Ordering::Acquire);
             self.rewrite(store, keyspace, range);
-            // After BGREWRITEAOF, previously deleted keys must be gone from both this base and the journal.
+            // After BGREWRITEAOF, previously deleted keys must not remain in either the base file or the
+            // journal.
             if asks == self.asks.load(Ordering::Acquire)
                 && self.asked.fetch_and(!(1 << range), Ordering::AcqRel) == 1 << range
             {
@@ -235,8 +238,9 @@ impl Log {
         }
     }
 
-    /// Takes a range's intake lock. While it is held, each effect from the primary is either both logged and
-    /// applied, or neither. Acquire it before any partition lock.
+    /// Acquires the lock that guards incoming replication for a slot range. While the lock is held, each
+    /// write from the primary is either both logged and applied, or neither. Must be acquired before any
+    /// partition lock.
     pub fn lock_intake(&self, range: usize) -> MutexGuard<'_, ()> {
         self.intake[range].lock()
     }
@@ -248,7 +252,8 @@ impl Log {
         ends.min(self.applied_up_to.load(Ordering::SeqCst))
     }
 
-    /// Runs `take`, which appends and then applies a primary's records, with the offset frozen.
+    /// Freezes the reported replication offset while running `take`, which appends and then applies records
+    /// from the primary.
     pub fn with_frozen_offset<T>(&self, take: impl FnOnce() -> T) -> T {
         self.applied_up_to.store(self.offset(), Ordering::SeqCst);
         let taken = take();

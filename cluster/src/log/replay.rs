@@ -1,7 +1,7 @@
 //! Restores the keyspace from the log.
 //!
-//! An effect is one or more requests encoded as RESP arrays. They are replayed by the regular handlers with a
-//! clock that never expires keys, since every removal was logged. `FLUSHALL`, `FLUSHDB database` and `SWAPDB`
+//! Each log record holds one or more requests encoded as RESP arrays. They are replayed by the regular
+//! handlers with expiry disabled, since every removal was logged. `FLUSHALL`, `FLUSHDB database` and `SWAPDB`
 //! apply only to the slot they were logged for.
 //!
 //! A base file entry consists of:
@@ -11,7 +11,7 @@
 //! - the key
 //! - the value in [`dump`] format
 //!
-//! The [`globals`] have their own effect and entry.
+//! The [`globals`] use their own log record and base file entry formats.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -47,7 +47,7 @@ pub fn write_base_entry(entry: &KeyEntry, out: &mut Vec<u8>) {
     dump::dump(entry, out);
 }
 
-/// Splits a base entry into its expiry, key and serialized value.
+/// Splits a base file entry into its expiry, key and serialized value.
 fn parse_base_entry(entry: &[u8]) -> Option<(u64, &[u8], &[u8])> {
     let (deadline, rest) = entry.split_first_chunk()?;
     let (len, rest) = rest.split_first_chunk()?;
@@ -55,7 +55,7 @@ fn parse_base_entry(entry: &[u8]) -> Option<(u64, &[u8], &[u8])> {
     Some((u64::from_le_bytes(*deadline), key, dumped))
 }
 
-/// Appends the effect that restores a key from a base entry. Returns `None` if the entry is malformed.
+/// Appends the command that restores a key from a base file entry. Returns `None` if the entry is malformed.
 pub fn write_restore_effect(entry: &[u8], out: &mut Vec<u8>) -> Option<()> {
     let (deadline, key, dumped) = parse_base_entry(entry)?;
     dump::write_restore_from_dump(key, deadline, dumped.to_vec(), out);
@@ -95,7 +95,7 @@ impl KeyspaceReplay<'_> {
     ///
     /// # Errors
     ///
-    /// The entry is truncated or its value is corrupt. The message indicates which.
+    /// The entry is truncated or its value is corrupt. The error message gives the cause.
     pub fn restore_entry(&self, entry: &[u8]) -> Result<KeyEntry, String> {
         let (deadline, key, dumped) = parse_base_entry(entry).ok_or("an entry is truncated")?;
         let mut entry = dump::restore(key, dumped, deadline, self.clock.new_key())?;
@@ -103,12 +103,12 @@ impl KeyspaceReplay<'_> {
         Ok(entry)
     }
 
-    /// Applies an effect. The caller holds the slot's partition lock.
+    /// Applies a log record. The caller must hold the slot's partition lock.
     ///
     /// # Errors
     ///
-    /// The effect is not a sequence of complete requests, or one cannot be executed. Earlier requests are not
-    /// rolled back.
+    /// The record is not a sequence of complete requests, or a request cannot be executed. Earlier requests
+    /// are not rolled back.
     pub fn apply_effect_locked(
         &self,
         locks: &mut PartitionLocks<'_>,
@@ -169,8 +169,8 @@ impl KeyspaceReplay<'_> {
         effects.start(false);
         let clock = Clock { now_ms: 0, databases: Database::COUNT_MAX as u16, ..self.clock };
         let context = KeyContext::new(locks, effects, Some(slot), clock, (false, false), self.pubsub);
-        // A command that failed after making changes was still logged, and fails the same way on replay. No
-        // command should do this.
+        // Commands should never fail after making changes. If one did, it was still logged, and it fails the
+        // same way on replay.
         if let Err(error) = context.run(command.handler, args, &mut Reply::new(out, Protocol::Resp2)) {
             tracing::warn!(%slot, command = name, %error, "cannot replay a logged effect");
         }

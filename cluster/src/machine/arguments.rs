@@ -1,4 +1,4 @@
-//! Parses `machine` arguments into settings for both nodes.
+//! Parses the arguments of the `machine` subcommand into settings for the machine's two nodes.
 
 use std::path::{Path, PathBuf};
 
@@ -65,7 +65,7 @@ fn node_settings(file: &str, name: &str, port: u16, dir: &Path) -> Result<RawSet
         ["--appendonly", "yes"],
         ["--cluster-enabled", "yes"],
         ["--cluster-announce-hostname", name],
-        // Replica migration is not machine-aware and would conflict with the plan.
+        // Replica migration is not machine-aware and would conflict with the planned replica placement.
         ["--cluster-allow-replica-migration", "no"],
     ];
     let words = std::iter::once(file).chain(own.into_iter().flatten()).map(str::to_owned);

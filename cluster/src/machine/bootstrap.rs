@@ -16,14 +16,15 @@ const PROBE_MAX: Duration = Duration::from_secs(3);
 /// Takes any steps needed to get both nodes into a cluster. Returns true if none were needed.
 ///
 /// # Errors
-/// No seed responds or has a cluster yet, or a node rejects a command. The message is for logging.
+/// Fails if no seed responds, no seed belongs to a cluster yet, or a node rejects a command. The error
+/// message is intended for the log.
 pub(super) async fn join(own: &[LocalNode], arguments: &MachineArgs) -> Result<bool, String> {
     let sees_slots = |node: &&LocalNode| node.bus.read(|engine| engine.topology().assigned_count() > 0);
     let Some(member) = own.iter().find(sees_slots) else {
         return join_or_bootstrap(own, arguments).await.map(|()| false);
     };
-    // An isolated or reset node joins its sibling's cluster. They must not meet over loopback, or a node
-    // would adopt that as its address.
+    // An isolated or reset node joins the cluster of the other node on this machine. The two must not connect
+    // over loopback, or one of them would adopt the loopback address as its own.
     let Some(peer) = member.bus.read(|engine| remote_node_address(engine.topology())) else {
         return Ok(true);
     };
@@ -46,8 +47,9 @@ fn remote_node_address(topology: &Topology) -> Option<(IpAddr, u16)> {
     Some((address.ip?, address.tls_port))
 }
 
-/// Joins a seed that has a cluster. The first seed bootstraps one only if all others report having none: an
-/// unresponsive seed may hold the documents, and an empty cluster must not replace it.
+/// Joins the cluster that one of the seeds belongs to. The first seed bootstraps a new cluster only if every
+/// other seed reports that it is not in one. An unresponsive seed may hold the documents, and must not be
+/// replaced by an empty cluster.
 async fn join_or_bootstrap(own: &[LocalNode], arguments: &MachineArgs) -> Result<(), String> {
     let (Some(first), mut silence) = (own.first(), None) else { return Ok(()) };
     for seed in arguments.seeds.iter().filter(|seed| seed.host() != arguments.name) {

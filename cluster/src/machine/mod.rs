@@ -2,8 +2,8 @@
 //!
 //! With three or more machines, each hosts a primary with an equal share of the slots and a replica of
 //! another machine's primary. If any one machine fails, the rest still have all the data and a majority of
-//! primaries. With two machines, neither has a majority alone, so one owns all slots and the other holds a
-//! copy.
+//! primaries. With two machines, neither has a majority alone, so one owns all slots and the other hosts a
+//! replica.
 //!
 //! There is no coordinator. Every machine derives the same next step from gossip, and the affected machine
 //! executes it with a regular `CLUSTER` command. A machine is identified by the hostname its nodes announce.

@@ -1,8 +1,9 @@
 //! Computes the next step toward the target layout. A pure function of gossip state, so all machines arrive
 //! at the same step.
 //!
-//! Each remaining machine has a *keeper*: its current or future primary. Its other node is reserved for a
-//! replica. With fewer than three machines there is only one keeper.
+//! On each machine that stays in the cluster, one node is the designated primary (`keepers`), whether or not
+//! it has been promoted yet. The machine's other node is reserved for use as a replica. With fewer than three
+//! machines, there is only one designated primary.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +26,7 @@ pub struct Peer {
     pub is_leaving: bool,
     /// The node's primary; `None` if it is a primary.
     pub primary: Option<NodeId>,
-    /// The slots it owns.
+    /// The slots that the node owns.
     pub slots: SlotSet,
 }
 
@@ -76,7 +77,7 @@ struct Layout<'p> {
     peers: &'p [Peer],
     /// Machines that are not leaving.
     machines: BTreeSet<&'p str>,
-    /// Slot owners come first.
+    /// The designated primaries, with those that own slots listed first.
     keepers: Vec<&'p Peer>,
 }
 
@@ -84,7 +85,7 @@ impl<'p> Layout<'p> {
     fn new(peers: &'p [Peer]) -> Layout<'p> {
         let machines = peers.iter().filter(|it| !it.is_leaving).map(|it| it.machine.as_str()).collect();
         let mut layout = Layout { peers, machines, keepers: Vec::new() };
-        // No step may displace a keeper with another node, or the plan could loop.
+        // A step must never change which node is the designated primary, or the plan could loop forever.
         let rank = |peer: &&Peer| {
             let is_followed = layout.remaining_peers().any(|it| it.primary == Some(peer.id));
             let follows_no_slots = layout.primary_of(peer).is_none_or(|primary| primary.slots.is_empty());
@@ -115,12 +116,12 @@ impl<'p> Layout<'p> {
         self.keepers.iter().any(|keeper| keeper.id == peer.id)
     }
 
-    /// Keepers that are already primaries.
+    /// Returns the designated primaries that already have the primary role.
     fn primaries(&self) -> impl Iterator<Item = &'p Peer> {
         self.keepers.iter().copied().filter(|keeper| keeper.primary.is_none())
     }
 
-    /// Counts a primary's replicas that would outlive its machine and will remain replicas.
+    /// Counts a primary's replicas that are on other machines and will remain replicas.
     fn copies(&self, primary: &Peer) -> usize {
         let is_copy = |it: &&Peer| it.primary == Some(primary.id) && it.machine != primary.machine;
         self.remaining_peers().filter(is_copy).filter(|it| !self.is_keeper(it)).count()
@@ -135,8 +136,8 @@ impl<'p> Layout<'p> {
             })
     }
 
-    /// Moves a primary to a machine that has none, via a chain of takeovers from a machine with one too many.
-    /// This reverts a failover once the machine recovers.
+    /// Moves a primary role from a machine with too many primaries to a machine with none, via a chain of
+    /// takeovers. This reverts a failover once the failed machine recovers.
     fn take_over(&self) -> Option<LayoutStep> {
         let owners = || self.peers.iter().filter(|peer| !peer.slots.is_empty());
         if owners().count().min(self.machines.len()) < MACHINES_FOR_FAILOVER {
@@ -161,17 +162,18 @@ impl<'p> Layout<'p> {
         }
     }
 
-    /// Gives a keeper a replica on another machine.
+    /// Assigns a replica on another machine to a designated primary.
     fn replicate(&self) -> Option<LayoutStep> {
         let spares = || self.remaining_peers().filter(|peer| self.is_spare(peer));
         let lacking = || self.primaries().filter(|keeper| self.copies(keeper) == 0);
         let direct = lacking().find_map(|keeper| {
-            // Moving a primary also moves its replicas.
+            // Prefer a node that is already a replica, because reassigning a primary also reassigns its
+            // replicas.
             let spare =
                 spares().filter(|it| it.machine != keeper.machine).min_by_key(|it| it.primary.is_none());
             Some((spare?, keeper))
         });
-        // The only spare node is on the same machine, so use it to free up another keeper's replica.
+        // The only spare node is on the same machine, so use it to free up a replica of another primary.
         let (spare, primary) = direct.or_else(|| {
             let spare = lacking().find_map(|keeper| spares().find(|it| it.machine == keeper.machine))?;
             let others = self.primaries().filter(|it| it.machine != spare.machine);
@@ -181,7 +183,7 @@ impl<'p> Layout<'p> {
             .then_some(LayoutStep::Replicate { node: spare.id, primary: primary.id })
     }
 
-    /// Detaches a keeper that is still a replica, or a replica whose primary is being retired.
+    /// Detaches a replica if it is a designated primary, or if its current primary is being retired.
     fn release(&self) -> Option<LayoutStep> {
         // If all primaries are leaving, the slots have nowhere to go until a replica is released.
         let is_needed = self.primaries().next().is_none();
@@ -194,7 +196,7 @@ impl<'p> Layout<'p> {
         self.remaining_peers().find(is_free).map(|replica| LayoutStep::Release(replica.id))
     }
 
-    /// Distributes slots evenly across the keepers.
+    /// Distributes slots evenly across the designated primaries.
     fn balance(&self) -> Option<LayoutStep> {
         let all = || self.peers.iter().filter(|peer| peer.primary.is_none());
         let primary = |it: &Peer| Primary {

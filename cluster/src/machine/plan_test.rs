@@ -13,12 +13,12 @@ struct Model {
     names: usize,
 }
 
-/// The work needed to converge.
+/// Statistics on the steps taken before the layout converged.
 #[derive(Debug, Default, PartialEq)]
 struct ConvergenceStats {
     moved: usize,
     takeovers: usize,
-    /// True if a step removed a slot's last off-machine copy.
+    /// True if a step left a slot without a replica on another machine.
     has_exposed: bool,
 }
 
@@ -64,7 +64,8 @@ impl Model {
         self.peers.iter_mut().filter(|it| it.machine == machine).for_each(|it| it.is_leaving = true);
     }
 
-    /// Fails over a machine to its replicas. Returns its name, or `None` if it holds a slot's last copy.
+    /// Simulates a machine failure by promoting the replicas of its primaries. Returns the machine's name, or
+    /// `None` if one of its slots has no replica elsewhere.
     fn fail(&mut self) -> Option<String> {
         let machine = self.any_machine();
         let owners = self.peers.iter().filter(|it| it.machine == machine && !it.slots.is_empty());

@@ -1,7 +1,8 @@
 //! Monitors the cluster and executes this machine's steps in the plan.
 //!
 //! The plan relies on gossip, which may be slightly stale, so each step waits for the cluster to be stable.
-//! Before a replica drops its copy, it checks its own state to confirm that another is in sync.
+//! Before a replica discards its data, it checks its local cluster state to confirm that another replica is
+//! in sync.
 
 use std::collections::BTreeSet;
 
@@ -97,7 +98,7 @@ async fn reconcile(
     Ok(ReconcileState::Busy)
 }
 
-/// Returns the nodes to plan with, or why planning is not possible yet.
+/// Returns the nodes to use for planning, or the reason why planning is not possible yet.
 fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
     let topology = engine.topology();
     let peer = |member: &Member| {
@@ -116,7 +117,8 @@ fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
     peers.sort_by_key(|peer| peer.id);
     for peer in &peers {
         let nodes: Vec<&Peer> = peers.iter().filter(|it| it.machine == peer.machine).collect();
-        // The nodes of a single machine have not met yet.
+        // Skip this check if only one node is listed, since the two nodes of a single machine have not
+        // connected to each other yet.
         if nodes.len() != usize::from(MACHINE_NODES) && peers.len() > 1 {
             return Err(format!(
                 "found {} nodes named {}, expected {MACHINE_NODES}",
@@ -160,7 +162,8 @@ async fn execute_step(node: &LocalNode, step: &LayoutStep, peers: &[Peer]) -> Re
     Ok(())
 }
 
-/// Checks that a node can drop its data: its shard is empty, or equally safe without it.
+/// Checks that a node can safely discard its data, because its shard is either empty or just as well
+/// replicated without this node.
 fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
     let staying = || peers.iter().filter(|peer| !peer.is_leaving);
     let is_last_machine = staying().map(|peer| &peer.machine).collect::<BTreeSet<_>>().len() == 1;
@@ -191,8 +194,8 @@ fn is_empty_shard(topology: &Topology, primary: &Member) -> bool {
         && !topology.transfers.values().any(|transfer| transfer.side.is_open())
 }
 
-/// Forgets dead, slotless nodes whose machine has new nodes after a disk replacement. A new machine only
-/// knows them through gossip, without a name.
+/// Removes failed nodes that own no slots and were superseded by new nodes after a disk replacement. A newly
+/// added machine discovers these failed nodes only through gossip, so it has no hostname for them.
 async fn forget_dead_nodes(node: &LocalNode) -> Result<(), String> {
     let is_empty = node.node.keyspace.is_empty();
     let (is_orphan, dead) = node.bus.read(|engine| {

@@ -5,9 +5,9 @@
 //! redis-benchmark reached 0.95–0.98x the throughput of redis-server. With 40 polls it reached 1.03–1.07x, at
 //! a cost of 10% of the CPU time per request.
 //!
-//! A worker backs off when polls come up empty, since a lone client's next request arrives after polling has
-//! ended. This cut CPU time per GET at pipeline 1 from 38.5 to 18.5 µs with one client, and from 8.3 to 7.3
-//! with 50 (medians of five interleaved rounds on a loaded machine).
+//! A worker backs off when polling finds no requests, because with a single client the next request arrives
+//! after polling has ended. This cut CPU time per GET at pipeline depth 1 from 38.5 to 18.5 µs with one
+//! client, and from 8.3 to 7.3 µs with 50 clients (medians of five interleaved rounds on a loaded machine).
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
@@ -21,8 +21,9 @@ use tokio::task::yield_now;
 /// rounds) but used 1.1x the CPU time, and 1.4x with one client sending back-to-back requests.
 const CHECKS_MAX: u32 = 12;
 
-/// A worker that finds nothing quickly backs off to one poll, e.g. when a lone client is slower than the
-/// polling window. After this many misses, it retries with the full budget.
+/// Number of misses after which a worker retries with the full poll budget. Until then, a worker whose polls
+/// find no requests quickly backs off to a single poll, e.g. when its only client is slower than the polling
+/// window.
 const FRUITLESS_MAX: u32 = 64;
 
 thread_local! {
@@ -42,7 +43,7 @@ pub(crate) fn mark_busy() {
     }
 }
 
-/// The poll count, which shrinks while polls come up empty.
+/// The number of polls allowed, which decreases while polling finds no requests.
 struct PollBudget {
     /// True if the last call requested a poll.
     checking: bool,

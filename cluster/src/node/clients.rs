@@ -19,7 +19,7 @@ pub type PermissionCheck = Box<dyn Fn(&AclUser) -> bool + Send>;
 
 /// Client state that is visible to other connections.
 pub struct ClientInfo {
-    /// Unique and increasing for the node's lifetime.
+    /// The client ID. IDs are unique and increase monotonically while the node is running.
     pub id: u64,
     /// Address of the client.
     pub peer: SocketAddr,
@@ -37,19 +37,20 @@ pub struct ClientInfo {
     pub user: Mutex<Vec<u8>>,
     /// The client's subscriptions, rechecked when its user changes.
     pub subscriber: Mutex<Weak<Subscriber>>,
-    /// Set while a request is blocked, so its permissions can be rechecked as well.
+    /// Set while a request is blocked, so that the request's permissions can be rechecked when the user
+    /// changes.
     pub may_wait: Mutex<Option<PermissionCheck>>,
-    /// CLIENT SETNAME.
+    /// The name set by CLIENT SETNAME.
     pub name: Mutex<String>,
     /// Library name and version (CLIENT SETINFO).
     pub library: Mutex<(String, String)>,
     /// The selected database index.
     pub database: AtomicUsize,
-    /// CLIENT NO-EVICT.
+    /// True if CLIENT NO-EVICT is enabled.
     pub no_evict: AtomicBool,
-    /// CLIENT TRACKING.
+    /// True if CLIENT TRACKING is enabled.
     pub tracks: AtomicBool,
-    /// ID of the client that receives its tracking messages; 0 if not redirected.
+    /// ID of the client that this client's tracking messages are redirected to, or 0 if there is no redirect.
     pub redirect: AtomicU64,
     /// True if the redirect target was gone when a message was sent.
     pub redirect_is_broken: AtomicBool,
@@ -57,19 +58,20 @@ pub struct ClientInfo {
     pub prefixes: AtomicUsize,
     /// Outgoing push messages.
     pub outbox: Arc<Outbox>,
-    /// Set while blocked on keys. CLIENT UNBLOCK sends on it; true means reply with an error.
+    /// The channel used by CLIENT UNBLOCK, set while the client is blocked on keys. Sending true makes the
+    /// blocked command return an error.
     pub unblock: Mutex<Option<oneshot::Sender<bool>>>,
     /// True while blocked on something other than keys: replicas, the disk, another node, or a pause.
     pub waits: AtomicBool,
-    /// MONITOR.
+    /// True if the client is in MONITOR mode.
     pub monitors: AtomicBool,
     /// True if this connection streams the log to a replica.
     pub is_replica: AtomicBool,
-    /// CLIENT CAPA REDIRECT.
+    /// True if the client has sent CLIENT CAPA REDIRECT.
     pub follows_redirects: AtomicBool,
-    /// READONLY.
+    /// True if the client is in READONLY mode.
     pub readonly: AtomicBool,
-    /// CLIENT NO-TOUCH.
+    /// True if CLIENT NO-TOUCH is enabled.
     pub no_touch: AtomicBool,
     /// Byte and request counters.
     pub traffic: ClientTraffic,
@@ -85,7 +87,7 @@ pub struct ClientInfo {
     pub queued: AtomicI64,
     /// Subscription counts for channels, patterns and sharded channels.
     pub listens: [AtomicUsize; 3],
-    /// True if it uses RESP3.
+    /// True if the client uses RESP3.
     pub resp3: AtomicBool,
     /// Table index of the last command or subcommand, plus one.
     pub last_command: AtomicUsize,
@@ -135,7 +137,7 @@ impl ClientInfo {
     }
 }
 
-/// A CLIENT PAUSE.
+/// A pause requested with CLIENT PAUSE.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientPause {
     /// When the pause ends, unless lifted earlier.

@@ -10,16 +10,16 @@ use super::redaction;
 use crate::command::{Args, CommandSpec};
 use crate::config::validated::LogLimit;
 
-/// Maximum arguments stored per entry (Redis's `SLOWLOG_ENTRY_MAX_ARGC`).
+/// Maximum number of arguments stored per entry (Redis's `SLOWLOG_ENTRY_MAX_ARGC`).
 const WORDS_MAX: usize = 32;
 
-/// Maximum bytes stored per argument (Redis's `SLOWLOG_ENTRY_MAX_STRING`).
+/// Maximum number of bytes stored per argument (Redis's `SLOWLOG_ENTRY_MAX_STRING`).
 const WORD_BYTES_MAX: usize = 128;
 
 /// A logged command.
 #[derive(Clone)]
 pub struct CommandLogEntry {
-    /// Unique and increasing within the log.
+    /// The entry ID. IDs are unique and increase monotonically within the log.
     pub id: u64,
     /// When the command ran, in Unix seconds.
     pub at_s: u64,

@@ -14,7 +14,7 @@ const REPAIR_EVERY: Duration = Duration::from_secs(60);
 pub struct Digests {
     /// Digests sent to replicas.
     pub sent: AtomicU64,
-    /// Primary digests checked against local data.
+    /// Number of digests from the primary that were checked against local data.
     pub checked: AtomicU64,
     /// Comparisons that found a mismatch.
     pub differed: AtomicU64,

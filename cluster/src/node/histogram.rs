@@ -19,7 +19,7 @@ pub struct Histogram {
 }
 
 impl Histogram {
-    /// Records `count` events totaling `took`, each at the mean duration.
+    /// Records `count` events with a total duration of `took`, using the mean duration for each event.
     pub fn observe(&self, count: u64, took: Duration) {
         let took_ns = took.as_nanos() as u64;
         let bucket = BOUNDS_US.partition_point(|bound| (bound * 1_000).saturating_mul(count) < took_ns);

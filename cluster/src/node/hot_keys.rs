@@ -18,9 +18,9 @@ pub struct HotKeys(Mutex<SampleWindows>);
 
 #[derive(Default)]
 struct SampleWindows {
-    /// Index of the current window since 1970.
+    /// Index of the current sampling window, counted from the Unix epoch.
     number: u64,
-    /// Commands represented by each sample.
+    /// Number of commands that each sample represents.
     ratio: u32,
     present: Counts,
     last: Counts,

@@ -19,7 +19,7 @@ pub struct Invalidation {
     pub database: Database,
     /// The glob pattern.
     pub pattern: Vec<u8>,
-    /// Address of the client that started it.
+    /// Address of the client that started the invalidation.
     pub peer: SocketAddr,
     /// The local address that client connected to.
     pub local: SocketAddr,
@@ -38,7 +38,7 @@ pub struct InvalidationProgress {
     pub scanned: u64,
     /// Number of keys deleted, excluding steps whose reply was lost.
     pub deleted: u64,
-    /// The error that stalled or aborted it.
+    /// The error that stalled or aborted the invalidation.
     pub error: Option<String>,
 }
 

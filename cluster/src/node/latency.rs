@@ -8,13 +8,14 @@ use rustidocs_runtime::time::{self, Duration};
 
 use crate::config::Config;
 
-/// Log2 of the number of buckets per doubling, so a bucket's width is at most 1/32 of its value.
+/// Base-2 logarithm of the number of buckets per power of two. A bucket's width is therefore at most 1/32 of
+/// its value.
 const PRECISION_BITS: u32 = 5;
 
 /// Durations are clamped to this many nanoseconds (about 18 minutes).
 const DURATION_NS_MAX: u64 = (1 << 40) - 1;
 
-/// Maximum spikes retained per event, as in Redis.
+/// Maximum number of spikes retained per event, as in Redis.
 const SPIKES_MAX: usize = 160;
 
 /// A histogram whose buckets widen with the duration. Workers update it without locking.
@@ -82,7 +83,7 @@ impl CumulativeCounts {
     /// microseconds. Empty buckets are omitted.
     pub fn power_of_two_buckets_us(&self) -> BTreeMap<u64, u64> {
         let bound_us = |bound_ns: u64| (bound_ns + 1).next_power_of_two().max(1_024) / 1_000;
-        // The last sum for each bound wins.
+        // If several buckets map to the same bound, the last cumulative count is used.
         self.0.iter().map(|(bound_ns, sum)| (bound_us(*bound_ns), *sum)).collect()
     }
 }
@@ -151,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bucket_bound_is_within_one_32nd_of_duration() {
+    fn bucket_upper_bound_has_bounded_relative_error() {
         let around_doublings = (1..40).flat_map(|bits| [(1 << bits) - 1, 1 << bits, (1 << bits) + 1]);
         for duration in (0..5_000).chain(around_doublings) {
             let bound = upper_bound_ns(bucket(duration));

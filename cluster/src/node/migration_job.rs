@@ -111,7 +111,7 @@ pub struct MigrationStatus {
     pub message: String,
     /// When progress was last made, in Unix milliseconds.
     pub updated_ms: u64,
-    /// When the other node last acknowledged, in Unix milliseconds; 0 if never.
+    /// Time of the other node's last acknowledgment, in Unix milliseconds, or 0 if there has been none.
     pub acked_ms: u64,
 }
 

@@ -53,18 +53,18 @@ impl Default for ImportingBits {
 /// This node is involved in too many migrations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("Too many slot migrations at once")]
-pub struct TooManyMigrations;
+pub struct MigrationLimitError;
 
 impl SlotMigrations {
     /// Adds migrations atomically. Exports start one at a time.
     ///
     /// # Errors
     /// There are too many migrations.
-    pub fn add(&self, new: Vec<Arc<MigrationJob>>) -> Result<(), TooManyMigrations> {
+    pub fn add(&self, new: Vec<Arc<MigrationJob>>) -> Result<(), MigrationLimitError> {
         let mut jobs = self.jobs.lock();
         let active = jobs.iter().filter(|job| job.state().is_active()).count();
         if active + new.len() > TRANSFERS_MAX {
-            return Err(TooManyMigrations);
+            return Err(MigrationLimitError);
         }
         jobs.extend(new);
         let mut over = jobs.iter().filter(|job| !job.state().is_active()).count();
@@ -83,7 +83,7 @@ impl SlotMigrations {
         self.jobs.lock().iter().cloned().collect()
     }
 
-    /// The first of `slots` that is in a running or queued migration, if any.
+    /// Returns the first slot in `slots` that belongs to a running or queued migration, if any.
     pub fn first_overlap(&self, slots: &SlotSet) -> Option<Slot> {
         let jobs = self.jobs.lock();
         let active = jobs.iter().filter(|job| job.state().is_active());
@@ -154,8 +154,8 @@ impl ClaimRequests {
         self.wakes.notify_one();
     }
 
-    /// Takes the requests that can be answered because their slots have no MIGRATE in flight. Drops requests
-    /// that have not been repeated recently, as their senders have given up.
+    /// Removes and returns the requests whose slots have no MIGRATE in flight, which can now be answered.
+    /// Discards requests that have not been resent recently, since their senders have stopped waiting.
     pub(crate) fn take(&self, keyspace: &Keyspace) -> Vec<(Slot, OpenClaimRequest)> {
         let mut asked = self.by_slot.lock();
         asked.retain(|_, open| open.since.elapsed() < CLAIM_REQUEST_AGE_MAX);
@@ -168,10 +168,10 @@ impl ClaimRequests {
     }
 }
 
-/// Maximum concurrent claims. Further requests wait.
+/// Maximum number of concurrent slot claims. Additional requests have to wait.
 const CLAIMS_MAX: usize = TRANSFERS_MAX / 2;
 
-/// Claims assigned to this node.
+/// This node's pending claims to ownership of imported slots.
 pub struct SlotClaims {
     pub(crate) added: Mutex<Vec<PendingClaim>>,
     room: Arc<Semaphore>,
@@ -198,7 +198,7 @@ impl Default for SlotClaims {
 }
 
 impl SlotClaims {
-    /// The semaphore limiting claims.
+    /// Returns the semaphore that limits the number of concurrent slot claims.
     pub fn permits(&self) -> Arc<Semaphore> {
         Arc::clone(&self.room)
     }
@@ -209,7 +209,7 @@ impl SlotClaims {
         self.wakes.notify_one();
     }
 
-    /// Records a reply from an old owner.
+    /// Records a reply from a slot's previous owner.
     pub fn notify_reply(&self) {
         self.wakes.notify_one();
     }

@@ -12,7 +12,7 @@
 //! - [`invalidations`]: key deletion by pattern. [`hot_keys`]: the most accessed keys.
 //! - [`scripts`]: cached and slow Lua scripts.
 //! - [`stats`]: INFO counters. [`traffic`]: connection counters. [`histogram`], [`latency`]: durations.
-//! - [`monitors`]: clients that see all requests. [`command_log`]: recent slow and large commands.
+//! - [`monitors`]: clients in MONITOR mode. [`command_log`]: recent slow and large commands.
 //!   [`redaction`]: hides passwords from both.
 
 pub mod busy_poll;
@@ -39,7 +39,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
-use rustidocs_runtime::tls::pem::BadPem;
+use rustidocs_runtime::tls::pem::PemError;
 
 use self::clients::Clients;
 use self::command_log::CommandLogs;
@@ -71,11 +71,11 @@ pub struct Node {
     pub(crate) settings: RwLock<(RawSettings, Arc<Config>)>,
     /// All keys.
     pub keyspace: Keyspace,
-    /// The effect log.
+    /// The append-only log of writes.
     pub log: Log,
     /// The node's role and replication links.
     pub replication: Replication,
-    /// Users and their recent denials.
+    /// ACL users and recently denied requests.
     pub users: Users,
     /// The connected clients.
     pub clients: Clients,
@@ -85,7 +85,7 @@ pub struct Node {
     pub command_logs: CommandLogs,
     /// Recent latency spikes (`LATENCY`).
     pub latency: LatencyMonitor,
-    /// Clients that see all requests (`MONITOR`).
+    /// Clients that receive a feed of all requests (`MONITOR`).
     pub monitors: Monitors,
     /// Key deletions by pattern (`INVALIDATE`).
     pub invalidations: Invalidations,
@@ -138,7 +138,8 @@ impl Node {
         let (new, config) = settings.0.with_changes(pairs)?;
         if let Some((name, _)) = pairs.iter().find(|(name, _)| name.starts_with("tls-")) {
             // Reload the file even if its name is unchanged.
-            let refused = |error: BadPem| SetError::Refused { name: name.clone(), reason: error.to_string() };
+            let refused =
+                |error: PemError| SetError::Refused { name: name.clone(), reason: error.to_string() };
             self.tls.read(&config).map_err(refused)?;
         }
         if config.loglevel != settings.1.loglevel {
@@ -187,7 +188,7 @@ impl Node {
         self.log.check()
     }
 
-    /// This node's cluster primary, with its replication port.
+    /// Returns the address of this node's primary in the cluster, including the replication port.
     pub fn my_primary(&self) -> Option<PrimaryAddress> {
         let encrypted = self.config().tls.replication;
         self.bus.as_ref()?.my_primary().map(|address| PrimaryAddress::at(address.for_transport(encrypted)))

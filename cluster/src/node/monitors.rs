@@ -11,10 +11,10 @@ use rustidocs_runtime::time;
 use super::clients::ClientInfo;
 use crate::keyspace::database::Database;
 
-/// Maximum bytes queued per monitor. A monitor that falls further behind is disconnected.
+/// Maximum number of bytes queued per monitor. A monitor that falls further behind is disconnected.
 const UNSENT_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Maximum request bytes shown per line. Escaping can make a line up to four times as long.
+/// Maximum number of request bytes shown per line. Escaping can make a line up to four times as long.
 const SHOWN_BYTES_MAX: usize = 1024 * 1024;
 
 /// The node's MONITOR clients.

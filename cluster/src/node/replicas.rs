@@ -17,11 +17,11 @@ use crate::topology::CopyId;
 /// An acknowledgment from a replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ack {
-    /// The latest primary store generation the replica has fully applied.
+    /// The latest generation of the primary's store that the replica has fully applied.
     pub applied: u64,
-    /// The latest generation it has fully persisted.
+    /// The latest generation that the replica has fully persisted.
     pub durable: u64,
-    /// Sum of its log end offsets.
+    /// Sum of the end offsets of the replica's logs.
     pub offset: u64,
 }
 
@@ -30,7 +30,7 @@ pub struct Ack {
 pub struct Feed {
     /// The replica's address and listening port.
     pub address: SocketAddr,
-    /// The replica's copy ID within its shard, in cluster mode.
+    /// The ID that identifies the replica within its shard. Only set in cluster mode.
     pub copy: Option<CopyId>,
     /// True once synced and streaming.
     online: AtomicBool,
@@ -38,7 +38,7 @@ pub struct Feed {
     durable: AtomicU64,
     offset: AtomicU64,
     heard_ms: AtomicU64,
-    /// True if the same copy has opened a newer link, in which case acks on this one are ignored.
+    /// True if the same replica has opened a newer link, in which case acks on this link are ignored.
     replaced: AtomicBool,
     /// A generation that a client is waiting for the replica to persist, and when the wait began.
     awaited: Mutex<Option<(u64, Instant)>>,
@@ -66,7 +66,7 @@ impl Feed {
         self.online.load(Ordering::Relaxed)
     }
 
-    /// The replication offset: the sum of its log end offsets.
+    /// Returns the replica's replication offset, which is the sum of the end offsets of its logs.
     pub fn offset(&self) -> u64 {
         self.offset.load(Ordering::Relaxed)
     }
@@ -83,39 +83,41 @@ pub struct Feeds {
     list: Mutex<FeedList>,
     /// Incremented on each ack so waiting tasks recheck.
     acks: watch::Sender<u64>,
-    /// The highest generation that a client wants on a replica's disk.
+    /// The highest generation that a client is waiting for a replica to persist.
     wanted: watch::Sender<u64>,
     /// Incremented whenever all links are closed.
     ended: watch::Sender<u64>,
     /// Incremented when a client starts waiting for acks.
     asks: AtomicU64,
-    /// Counts shard slot changes that replicas must learn of, starting at 1.
+    /// A counter, starting at 1, of the changes to the shard's slots that must be sent to replicas.
     shard_changes: AtomicU64,
-    /// Count of shard slot changes plus keys migrated away.
+    /// Number of changes to the shard's slots, plus the number of keys migrated to other nodes.
     departures: AtomicU64,
-    /// Departures persisted by all electable copies.
+    /// How many of the events counted in `departures` have been persisted by all replicas eligible for
+    /// failover.
     departures_known: AtomicU64,
     /// Per-replica send progress.
     pub sent: SendProgress,
 }
 
-/// The links, and the copies required for a write to count as saved.
+/// The replica links, and the set of replicas that must persist a write before it counts as saved.
 #[derive(Debug)]
 struct FeedList {
     next: u64,
     links: BTreeMap<u64, Arc<Feed>>,
-    /// Copies that must persist a write before it counts as saved. `None` if nothing can currently be saved.
+    /// The replicas that must persist a write before it counts as saved. `None` if no write can currently be
+    /// saved.
     waited_for: Option<BTreeSet<CopyId>>,
-    /// The newest generation present at promotion or reported as saved since. A replica that has it is caught
-    /// up.
+    /// The newest generation that existed when this node was promoted, or that has since been reported as
+    /// saved. A replica that has reached this generation is caught up.
     floor: u64,
-    /// Tasks waiting for a generation to be saved, keyed by generation and waiter ID. Each is woken once,
-    /// when it is saved.
+    /// Tasks waiting for a generation to be saved, keyed by generation and waiter ID. Each task is woken
+    /// once, when its generation is saved.
     waiting: BTreeMap<(u64, u64), oneshot::Sender<()>>,
 }
 
 impl FeedList {
-    /// True if all required copies have persisted the generation.
+    /// True if all required replicas have persisted the generation.
     fn is_saved(&self, generation: u64) -> bool {
         let has = |copy: &CopyId| {
             self.links.values().any(|feed| feed.copy == Some(*copy) && feed.is_durable(generation))
@@ -144,7 +146,8 @@ impl FeedList {
 }
 
 impl Feeds {
-    /// Creates the link set. In a cluster, nothing is saved until the required copies are known.
+    /// Creates an empty set of links. In cluster mode, no write counts as saved until the required replicas
+    /// have been set.
     pub fn new(cluster: bool) -> Feeds {
         let waited_for = if cluster { None } else { Some(BTreeSet::new()) };
         Feeds {
@@ -232,7 +235,7 @@ impl Drop for FeedGuard<'_> {
     fn drop(&mut self) {
         self.feeds.list.lock().links.remove(&self.id);
         self.feeds.sent.untrack(self.id);
-        // Wake tasks waiting for its ack so they recheck.
+        // Wake the tasks waiting for this replica's ack so that they recheck their condition.
         self.feeds.notify_waiters();
     }
 }
@@ -265,31 +268,31 @@ impl Feeds {
         self.list.lock().links.values().cloned().collect()
     }
 
-    /// Records this node's promotion. In-sync copies must have everything up to `generation`.
+    /// Records this node's promotion. In-sync replicas must have all writes up to `generation`.
     pub(crate) fn begin(&self, generation: Generation) {
         self.list.lock().floor = generation.number();
     }
 
-    /// Sets the copies that must persist a write before it counts as saved. `None` means nothing can
+    /// Sets the replicas that must persist a write before it counts as saved. `None` means that no write can
     /// currently be saved.
     pub fn set_required_copies(&self, copies: Option<BTreeSet<CopyId>>) {
         self.list.lock().waited_for = copies;
         self.notify_waiters();
     }
 
-    /// True if no other copy could be elected in this node's place.
+    /// True if no replica could be elected to replace this node.
     pub fn is_alone(&self) -> bool {
         self.list.lock().waited_for.as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Wakes waiting tasks after an ack or a change in the required copies.
+    /// Wakes waiting tasks after an ack or a change to the set of required replicas.
     fn notify_waiters(&self) {
         self.list.lock().wake_saved();
         self.acks.send_modify(|count| *count += 1);
     }
 
-    /// True if a locally persisted generation is saved, meaning no failover can lose it. Copies that come
-    /// into sync later must have it too.
+    /// True if a locally persisted generation is saved, meaning that it cannot be lost in a failover. From
+    /// then on, a replica must have this generation to be considered in sync.
     pub fn is_saved(&self, generation: Generation) -> bool {
         let mut list = self.list.lock();
         let number = generation.number();
@@ -300,8 +303,8 @@ impl Feeds {
         saved
     }
 
-    /// Waits until all other required copies have persisted `generation`. It is saved once it is also on the
-    /// local disk.
+    /// Waits until all required replicas have persisted `generation`. The generation counts as saved once it
+    /// is also on the local disk.
     pub async fn wait_saved(&self, generation: Generation) {
         let waits = {
             let mut list = self.list.lock();
@@ -317,7 +320,8 @@ impl Feeds {
 
     /// The state of the connected replicas, for failover.
     pub fn followers(&self, store: &Store) -> Vec<ConnectedReplica> {
-        // Read these first, so a replica that has reached them was fully caught up at that point.
+        // Read the log offsets first, so that a replica that has reached them is known to have been fully
+        // caught up at that point.
         let (end, pending) = (store.ends().iter().sum::<u64>(), store.status().pending_bytes);
         let wanted = *self.wanted.borrow();
         let list = self.list.lock();
@@ -345,12 +349,12 @@ impl Feeds {
         self.count(|feed| feed.applied.load(Ordering::Relaxed) >= generation.number())
     }
 
-    /// Counts replicas with a generation on disk.
+    /// Returns the number of replicas that have persisted the given generation.
     pub fn count_durable(&self, generation: Generation) -> usize {
         self.count(|feed| feed.durable.load(Ordering::Relaxed) >= generation.number())
     }
 
-    /// Number of online replicas heard from within `lag_s_max` seconds.
+    /// Number of online replicas that have sent a message within the last `lag_s_max` seconds.
     pub fn count_good(&self, lag_s_max: u64) -> usize {
         self.count(|feed| feed.lag_s() <= lag_s_max)
     }
@@ -362,7 +366,7 @@ impl Feeds {
     /// Requests an immediate ack from the replicas.
     pub fn request_ack(&self) {
         self.asks.fetch_add(1, Ordering::AcqRel);
-        // Wake the feeds waiting for new writes.
+        // Wake the replication tasks that are waiting for new writes.
         self.wanted.send_modify(|_| {});
     }
 
@@ -403,7 +407,7 @@ impl Feeds {
     pub fn notify_shard_changed(&self) {
         self.shard_changes.fetch_add(1, Ordering::AcqRel);
         self.record_departure();
-        // Wake the feeds waiting for new writes.
+        // Wake the replication tasks that are waiting for new writes.
         self.wanted.send_modify(|_| {});
     }
 
@@ -417,14 +421,16 @@ impl Feeds {
         self.departures.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// The count of departures and shard changes, or `None` if every electable copy has them all. If a copy
-    /// that missed some were elected, it would serve keys it no longer owns.
+    /// Returns the number of outgoing key migrations and shard changes, or `None` if every replica eligible
+    /// for failover has received them all. If a replica that missed some were elected, it would serve keys
+    /// that it no longer owns.
     pub fn unconfirmed_departures(&self) -> Option<u64> {
         let departures = self.departures.load(Ordering::Acquire);
         (self.departures_known.load(Ordering::Acquire) < departures).then_some(departures)
     }
 
-    /// Records that all electable copies have persisted this many departures.
+    /// Records how many outgoing key migrations and shard changes have been persisted by all replicas
+    /// eligible for failover.
     pub fn confirm_departures(&self, departures: u64) {
         self.departures_known.fetch_max(departures, Ordering::AcqRel);
     }

@@ -26,8 +26,8 @@ pub enum ReplicationRole {
     Replica {
         /// The node's primary.
         source: PrimaryAddress,
-        /// True if the primary's data may replace local data even when the primary has less. Set by
-        /// REPLICAOF.
+        /// True if the primary's data may overwrite local data even when the primary is behind this node. Set
+        /// by REPLICAOF.
         may_replace: bool,
     },
 }
@@ -96,19 +96,19 @@ pub struct Replication {
     pub ranges_received: AtomicU64,
     /// Number of ranges that needed a full sync but already matched.
     pub ranges_equal: AtomicU64,
-    /// Number of slots received with their entries.
+    /// Number of slots whose entries were received from the primary.
     pub slots_received: AtomicU64,
     /// Comparisons with the primary, and ranges to be repaired.
     pub digests: Digests,
     /// True while a range is being received, leaving the node's data incomplete.
     partial: AtomicBool,
-    /// True if the log history lists this process as its author, allowing replicas to copy it.
+    /// True if the log history lists this process as the log's writer, which allows replicas to sync from it.
     is_author: AtomicBool,
     /// Held while the role changes, so that the flags above change together.
     changing: Mutex<()>,
     /// Number of times the node has been promoted to primary.
     promoted: watch::Sender<u64>,
-    /// Promotions, cached for the command hot path.
+    /// The promotion count, cached for the command hot path.
     promotions: AtomicU64,
 }
 
@@ -134,8 +134,8 @@ impl Replication {
         }
     }
 
-    /// True if the node is a replica, where only the link modifies keys. If read under a partition lock, the
-    /// result is valid while the lock is held.
+    /// True if the node is a replica, in which case only replication modifies keys. If read under a partition
+    /// lock, the result is valid while the lock is held.
     #[inline]
     pub fn is_replica(&self) -> bool {
         self.replica.load(Ordering::Relaxed)
@@ -168,7 +168,7 @@ impl Replication {
     /// [`CommandError::NoReplicas`] if too few replicas are within `min-replicas-max-lag`.
     #[inline]
     pub fn check_min_replicas(&self, config: &Config) -> Result<(), CommandError> {
-        // Setting either to 0 disables the check (redis.conf).
+        // Setting either option to 0 disables the check (see redis.conf).
         if config.min_replicas_to_write == 0 || config.min_replicas_max_lag_s == 0 {
             return Ok(());
         }
@@ -191,8 +191,8 @@ impl Replication {
         self.role.borrow().clone()
     }
 
-    /// The node's promotion count. Store it alongside any log generation, since the node may have been a
-    /// replica in the meantime and dropped data.
+    /// Returns the number of times the node has been promoted. Store this value with any log generation,
+    /// because the node may become a replica and discard data before the generation is used.
     #[inline]
     pub fn promotions(&self) -> u64 {
         self.promotions.load(Ordering::Relaxed)
@@ -250,7 +250,7 @@ impl Replication {
     ///
     /// # Errors
     ///
-    /// Explains why the import is incomplete.
+    /// Fails with a message that explains why the import is incomplete.
     pub fn warn_of_incomplete_import(&self) -> Result<(), CommandError> {
         let LinkStatus { foreign: Some(link), trouble, .. } = &mut *self.link.lock() else { return Ok(()) };
         let why = match trouble {
@@ -286,7 +286,7 @@ impl Replication {
             self.feeds.begin(generation);
             // If the disk is too full for this, clients can still read, but replicas are rejected.
             let recorded = discard_partial_ranges(store, keyspace).and_then(|()| {
-                // A damaged log's end is unknown, so no replica can resume where it left off.
+                // The end offset of a corrupt log is unknown, so replicas cannot resume where they left off.
                 let history = store.history().with_new_stretch(store.ends());
                 store.set_history(if log.is_damaged() { LogHistory::default() } else { history })
             });
@@ -303,8 +303,8 @@ impl Replication {
         self.promoted.send_modify(|count| *count += 1);
     }
 
-    /// Prepares a replica for a Redis or Valkey snapshot. It now writes its own log, which therefore gets a
-    /// new history. The data is incomplete until the store is marked complete.
+    /// Prepares a replica to load a Redis or Valkey snapshot. From now on the replica writes its own log, so
+    /// a new log history is started. The data is incomplete until the store is marked complete.
     pub(crate) fn begin_own_log(&self, store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
         self.begin_replace();
         store.wait_written_blocking(store.generation())?;

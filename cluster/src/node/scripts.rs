@@ -17,7 +17,7 @@ const EVICTABLE_MAX: usize = 500;
 /// Maximum script cache size, in bytes.
 const CACHE_BYTES_MAX: usize = 256 << 20;
 
-/// Bytes per cached script, excluding its source.
+/// Memory overhead per cached script in bytes, excluding the source code.
 const SCRIPT_BYTES: usize = 192;
 
 /// A script known to compile.
@@ -63,9 +63,9 @@ pub struct SlowScript {
     pub call: Option<Vec<Vec<u8>>>,
     /// Start time.
     pub began: Instant,
-    /// True after its first write, when it can no longer be killed.
+    /// True once the script has performed a write, after which it can no longer be killed.
     pub has_written: AtomicBool,
-    /// True if a client has asked to kill it.
+    /// True if a client has requested that the script be killed.
     pub is_killed: AtomicBool,
 }
 
@@ -94,7 +94,7 @@ impl Scripts {
         Some(Arc::clone(script))
     }
 
-    /// Caches a script. With `stays`, it is never evicted.
+    /// Caches a script. If `stays` is true, the script is never evicted.
     ///
     /// # Errors
     ///
@@ -134,7 +134,7 @@ impl Scripts {
         (cache.loaded.len() + cache.evictable.len(), cache.bytes)
     }
 
-    /// Returns true while a slow script is running, when nothing else may modify keys.
+    /// Returns true while a slow script is running. No other command may modify keys during that time.
     #[inline]
     pub fn has_slow(&self) -> bool {
         self.has_slow.load(Ordering::Acquire)

@@ -1,8 +1,8 @@
-//! Tracks what has been sent to replicas, and the replies waiting on it.
+//! Tracks which writes have been sent to replicas, and which replies are waiting for those writes.
 //!
-//! At consistency ONE, a reply waits until its write reaches the sockets of the online replicas. From there
-//! it is delivered even if this process is stopped or killed. As in Redis, replies do not wait for a stalled
-//! replica.
+//! At consistency level ONE, a reply is delayed until the write has been passed to the socket of every online
+//! replica. After that, the write is delivered even if this process is stopped or killed. As in Redis,
+//! replies do not wait for a stalled replica.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -75,8 +75,8 @@ impl SendProgress {
         self.update(|inner| inner.given_up = inner.given_up.max(generation));
     }
 
-    /// Removes a client that stopped waiting. The others recheck, so one can take over triggering the log
-    /// write if needed.
+    /// Removes a client that is no longer waiting. The remaining clients check again, so that one of them can
+    /// trigger the log write if needed.
     pub fn remove_waiter(&self, client: u64) {
         self.update(|inner| _ = inner.waiting.remove(&client));
     }

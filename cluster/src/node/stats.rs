@@ -84,7 +84,8 @@ pub struct HttpStats {
 #[derive(Default)]
 struct CommandStats {
     name: &'static str,
-    /// Calls not recorded in `durations`, so a call costs one increment with or without `latency-tracking`.
+    /// Number of calls not recorded in `durations`. Each call therefore updates only one counter, whether or
+    /// not `latency-tracking` is on.
     calls: AtomicU64,
     /// Initialized on first call, since most commands are never used.
     durations: OnceLock<Distribution>,
@@ -131,7 +132,7 @@ impl Stats {
     }
 }
 
-/// Forwarding statistics, and this process's ID for nodes that forward to it.
+/// Forwarding statistics, and the ID that identifies this process to the nodes that forward requests to it.
 pub struct Proxy {
     /// A random number, regenerated on each start.
     pub run: u64,
@@ -228,8 +229,8 @@ impl Stats {
         self.evicted.fetch_add(keys, Ordering::Relaxed);
     }
 
-    /// Records calls to the command or subcommand in `row`, each at the mean duration. Forwarded calls have
-    /// no duration.
+    /// Records calls to the command or subcommand in `row`, using the mean duration for each call. No
+    /// duration is recorded for forwarded calls.
     pub fn record_calls(&self, row: usize, calls: u64, took: Duration) {
         let (Some(stats), took_ns) = (self.by_command.get(row), took.as_nanos() as u64) else { return };
         stats.nanos.fetch_add(took_ns, Ordering::Relaxed);

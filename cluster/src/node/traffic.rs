@@ -71,7 +71,7 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Returns the sum of the two.
+    /// Returns the sum of two sets of traffic totals.
     pub fn plus(self, other: Traffic) -> Traffic {
         self.zip_with(other, u64::saturating_add)
     }

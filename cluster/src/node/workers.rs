@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::busy_poll;
 
-/// Maximum number of workers. More gave no gain, and each needs its own buffers.
+/// Maximum number of workers. Adding more did not improve performance, and each worker needs its own buffers.
 const WORKERS_MAX: usize = 128;
 
 /// The node's worker threads.
@@ -24,8 +24,9 @@ pub struct Workers {
 }
 
 impl Workers {
-    /// Starts `count` workers. 0 means one per core, leaving one core for the log writer, the bus and kernel
-    /// socket work. On two cores, adding a worker there raised CPU time per unpipelined request by 10%.
+    /// Starts `count` workers. If `count` is 0, starts one per core but reserves one core for the log writer,
+    /// the bus and kernel socket processing. On a two-core machine, running a worker on the reserved core
+    /// raised CPU time per unpipelined request by 10%.
     ///
     /// # Errors
     ///
@@ -70,7 +71,8 @@ impl Workers {
         self.handles.is_empty()
     }
 
-    /// Enters a worker's runtime. Sockets created on this thread belong to it while the guard is held.
+    /// Enters a worker's runtime. While the guard is held, sockets created on this thread are registered with
+    /// that runtime.
     pub fn enter(&self, worker: usize) -> impl Sized + use<'_> {
         self.handles[worker % self.handles.len()].enter()
     }
@@ -114,7 +116,8 @@ impl Workers {
         Ok(())
     }
 
-    /// A receiver that turns true on shutdown, signaling tasks that hold resources to exit.
+    /// Returns a receiver whose value becomes true on shutdown, which signals tasks that hold resources to
+    /// exit.
     pub fn shutdown_signal(&self) -> watch::Receiver<bool> {
         self.stopping.subscribe()
     }

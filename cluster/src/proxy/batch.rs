@@ -19,7 +19,7 @@ pub struct ForwardBatch {
     /// The encoded requests of all parts.
     pub(super) requests: Vec<u8>,
     pub(super) parts: Vec<BatchPart>,
-    /// The parts' replies, in arrival order.
+    /// The replies to the batch's parts, in arrival order.
     pub(super) replies: Vec<u8>,
     answers: Vec<PendingReply>,
     slots: SlotSet,
@@ -30,17 +30,17 @@ pub struct ForwardBatch {
 /// One or more requests for a single slot.
 pub(super) struct BatchPart {
     pub(super) slot: Slot,
-    /// Its range in `requests`.
+    /// The byte range of this part in `requests`.
     pub(super) bytes: Range<usize>,
     /// Number of replies expected. A transaction has several, and the last is its result.
     pub(super) replies: usize,
-    /// True if it writes and therefore must not run twice.
+    /// True if the part contains a write and therefore must not be executed twice.
     pub(super) writes: bool,
-    /// The target, if not the slot's owner.
+    /// Overrides the destination, which is normally the slot's owner.
     pub(super) hop: Option<Hop>,
-    /// The range of its reply in `replies`.
+    /// The byte range of this part's reply in `replies`.
     pub(super) reply: Option<Range<usize>>,
-    /// Why there is no reply yet: an error message starting with its code.
+    /// An error message, starting with the error code, that explains why there is no reply yet.
     pub(super) why: String,
 }
 
@@ -51,13 +51,13 @@ pub(super) enum Hop {
     Moved(SocketAddr),
     /// The node this key was redirected to.
     Ask(SocketAddr),
-    /// The slot's owner, sent separately from other requests for the slot.
+    /// Send the part to the slot's owner, separately from other requests for that slot.
     Alone,
 }
 
 /// One reply to the client.
 struct PendingReply {
-    /// Bytes of local replies that precede it.
+    /// Number of bytes of local replies that precede this reply.
     at: usize,
     /// True if the client expects the reply.
     wanted: bool,
@@ -73,7 +73,7 @@ enum ReplySource {
 pub struct ForwardOutcome {
     /// All replies the client expects, including local ones.
     pub replies: Vec<u8>,
-    /// Owners that ran writes, and their tokens ([`super::forwarded_session::token`]).
+    /// The nodes that executed writes, each with its token ([`super::forwarded_session::token`]).
     pub wrote: Vec<(SocketAddr, Arc<str>)>,
     /// Request limit for the next batch, lowered after large replies.
     pub requests_max: usize,

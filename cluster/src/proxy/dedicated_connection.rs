@@ -1,4 +1,5 @@
-//! A dedicated connection to an owner, held by one client while it blocks on or watches keys.
+//! A dedicated connection to a slot owner, reserved for one client while that client is blocked on keys or
+//! watching them.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ pub struct DedicatedConnection {
     connection: RespConnection,
     address: SocketAddr,
     mode: SessionMode,
-    /// This connection's client ID on the owner.
+    /// This connection's client ID on the remote node.
     pub(super) id: i64,
     /// An empty reply set, used as a template.
     none: Replies,
@@ -62,23 +63,23 @@ impl DedicatedConnection {
         Ok(DedicatedConnection { connection, address, mode, id, none, _permit: permit })
     }
 
-    /// True if the owner and mode match.
+    /// True if the connection is to the given node and uses the given session mode.
     pub(super) fn is_for(&self, address: SocketAddr, mode: SessionMode) -> bool {
         self.address == address && self.mode == mode
     }
 
-    /// The owner.
+    /// Returns the address of the remote node.
     pub(super) fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// True if the owner has neither closed it nor sent anything.
+    /// True if the remote node has neither closed the connection nor sent any data.
     pub(super) fn is_idle(&self) -> bool {
         self.connection.is_idle()
     }
 
-    /// Switches the connection to a database, or returns `None` if the owner does not select it in time. A
-    /// client may switch databases after WATCH.
+    /// Switches the connection to a database. Returns `None` if the remote node does not confirm the switch
+    /// in time. This is needed because a client may change databases after WATCH.
     pub(super) async fn select_database(
         mut self,
         node: &Node,
@@ -94,8 +95,8 @@ impl DedicatedConnection {
         Some(self)
     }
 
-    /// Sends requests and waits for replies until the deadline or, without one, until the owner no longer has
-    /// any slots.
+    /// Sends requests and waits for the replies until the deadline. If there is no deadline, waits for as
+    /// long as the remote node owns any slots.
     pub(super) async fn send_request(
         &mut self,
         node: &Node,

@@ -1,5 +1,5 @@
-//! Dedicated requests, which need their own connection to the owner: blocking commands, WATCH, and the EXEC
-//! after it.
+//! Requests that need a dedicated connection to the slot owner: blocking commands, WATCH, and an EXEC that
+//! follows WATCH.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ pub struct DedicatedRequest {
     pub origin: RequestOrigin,
     /// The session mode.
     pub mode: SessionMode,
-    /// The client, which can be unblocked.
+    /// The requesting client, which may be unblocked while it waits.
     pub client: Arc<ClientInfo>,
     /// The request.
     pub kind: RequestKind,
@@ -40,7 +40,7 @@ pub enum RequestKind {
         slot: Slot,
         /// The request.
         request: Vec<u8>,
-        /// True if it writes and therefore must not run twice.
+        /// True if the command is a write and therefore must not be executed twice.
         writes: bool,
     },
     /// WATCH for keys in one slot.
@@ -65,9 +65,9 @@ pub enum RequestKind {
     Claim(ForwardedWait),
 }
 
-/// Keys watched on their remote owner.
+/// Keys that are being watched on the remote node that owns them.
 pub struct RemoteWatch {
-    /// Their slot.
+    /// The slot of the watched keys.
     pub slot: Slot,
     /// The watching connection. `None` if it was lost or the slot moved, in which case EXEC aborts as if a
     /// key had changed.
@@ -88,7 +88,7 @@ pub struct DedicatedOutcome {
     pub reply: Vec<u8>,
     /// The keys the client is now watching.
     pub watch: Option<RemoteWatch>,
-    /// The owner that ran a write, and its token ([`super::forwarded_session::token`]).
+    /// The node that executed a write, and that node's token ([`super::forwarded_session::token`]).
     pub wrote: Option<(SocketAddr, Arc<str>)>,
     /// True to stop tracking the client's earlier writes, after reporting that their state is unknown.
     pub forget: bool,
@@ -260,7 +260,8 @@ impl Execution<'_> {
         }
     }
 
-    /// Sends to one owner over a dedicated connection. Unblocking the client also unblocks it on the owner.
+    /// Sends the request to one node over a dedicated connection. If the client is unblocked locally, it is
+    /// also unblocked on that node.
     async fn send_to_owner(
         &self,
         owner: SocketAddr,
@@ -291,7 +292,8 @@ impl Execution<'_> {
         let timeout = request_timeout(&self.node.config());
         let request = LinkRequest { bytes: request.into(), replies: 1, timeout, only_on: None };
         let link = pool::link(self.node, owner, self.mode, self.origin);
-        // If this is lost, the client stays blocked, but that means the owner is down, which we will detect.
+        // If this message is lost, the client stays blocked. That only happens when the slot owner is down,
+        // which is detected separately.
         let _told = link.send(request, Instant::now() + timeout).await;
     }
 }

@@ -1,4 +1,4 @@
-//! The owner's side of a connection that carries requests forwarded by another node (CLIENT PROXY).
+//! The receiving side of a connection that carries requests forwarded by another node (CLIENT PROXY).
 //!
 //! These sessions never forward, so requests cannot loop. A shared connection also preserves per-slot
 //! ordering: after rejecting a request because of its slot's location, it rejects all later requests for that

@@ -1,11 +1,12 @@
 //! WAIT and WAITAOF for a client whose writes were forwarded.
 //!
-//! Queries every owner that executed some of the writes and returns the lowest count. An owner issues a token
-//! when a connection opens, which lets another connection query all of its writes so far, including the
-//! client's. (The query can be slow, so it needs a dedicated connection.)
+//! Queries every node that executed any of the writes and returns the lowest count. Each node issues a token
+//! when a connection opens. With that token, another connection can query the status of all writes on the
+//! node so far, including the client's. (The query can be slow, so it needs a dedicated connection.)
 //!
-//! If the owner reports that it has since restarted or been demoted, the client gets an error saying that the
-//! state of its earlier writes is unknown. This happens once; after that, only later writes count.
+//! If a node reports that it has since restarted or been demoted, the client receives an error saying that
+//! the state of its earlier writes is unknown. The error is returned only once; after that, only later writes
+//! are considered.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,16 +23,16 @@ use super::retry::error_text;
 use super::{pool, request_timeout};
 use crate::node::Node;
 
-/// The owners that executed a client's writes, each with the token of the connection used.
+/// The nodes that executed a client's writes, each with the token of the connection that was used.
 #[derive(Debug, Default)]
 pub struct ForwardedWrites {
     owners: Vec<(SocketAddr, Arc<str>)>,
-    /// True if some owners can no longer be queried.
+    /// True if some of the nodes that executed writes can no longer be queried.
     lost: bool,
 }
 
 impl ForwardedWrites {
-    /// Records that an owner ran a write.
+    /// Records that a remote node executed a write.
     pub fn record(&mut self, owner: SocketAddr, token: Arc<str>) {
         match self.owners.iter_mut().find(|(known, _)| *known == owner) {
             None => self.owners.push((owner, token)),
@@ -55,11 +56,11 @@ pub struct ForwardedWait {
     pub request: Vec<u8>,
     /// The request's timeout; `None` waits forever.
     pub timeout: Option<Duration>,
-    /// Number of counts in its reply: 1 for WAIT, 2 for WAITAOF.
+    /// Number of integers in the reply: 1 for WAIT, 2 for WAITAOF.
     pub counts: usize,
-    /// The owners to query.
+    /// The slot owners to query.
     pub owners: Vec<(SocketAddr, Arc<str>)>,
-    /// True if some owners cannot be queried.
+    /// True if some of the slot owners cannot be queried.
     pub lost: bool,
 }
 
@@ -76,7 +77,7 @@ impl ForwardedWait {
         ForwardedWait { request, timeout, counts, owners, lost: written.lost }
     }
 
-    /// Queries all owners concurrently.
+    /// Queries all of the slot owners concurrently.
     pub(super) async fn run(self, node: &Arc<Node>, mode: SessionMode) -> DedicatedOutcome {
         let asked = self.owners.iter().map(|(owner, token)| self.query_owner(node, mode, *owner, token));
         let answers = join_all(asked).await;
@@ -136,10 +137,10 @@ impl ForwardedWait {
     }
 }
 
-/// Why an owner returned no count.
+/// The reason a slot owner did not return a count.
 struct QueryError {
     error: String,
-    /// True if its earlier writes may be lost.
+    /// True if earlier writes on that node may have been lost.
     not_known: bool,
 }
 

@@ -39,11 +39,11 @@ use tokio::sync::watch;
 use crate::config::Config;
 use crate::node::Node;
 
-/// Minimum timeout for a forwarded request, in milliseconds. An owner may delay replies by five seconds
-/// (CLIENT CONSISTENCY).
+/// Minimum timeout for a forwarded request, in milliseconds. The slot owner may delay replies by up to five
+/// seconds (CLIENT CONSISTENCY).
 const REQUEST_TIMEOUT_MS_MIN: u64 = 6_000;
 
-/// Margin between this timeout and an owner's maximum reply delay, in milliseconds.
+/// Margin between the request timeout and the slot owner's maximum reply delay, in milliseconds.
 const REQUEST_TIMEOUT_MARGIN_MS: u64 = 1_000;
 
 /// Maximum retry delay in milliseconds. Cut short if slot ownership changes.

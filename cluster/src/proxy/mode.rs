@@ -1,4 +1,4 @@
-//! Session settings that affect replies. Each owner connection serves a single mode.
+//! Session settings that affect replies. Each connection to a slot owner uses a single [`SessionMode`].
 
 use shared::resp::Protocol;
 
@@ -10,11 +10,11 @@ use crate::keyspace::database::Database;
 pub struct SessionMode {
     /// The reply protocol.
     pub protocol: Protocol,
-    /// CLIENT CONSISTENCY.
+    /// The level set by CLIENT CONSISTENCY.
     pub consistency: Consistency,
-    /// CLIENT NO-TOUCH.
+    /// True if CLIENT NO-TOUCH is enabled.
     pub no_touch: bool,
-    /// SELECT.
+    /// The database chosen with SELECT.
     pub database: Database,
 }
 

@@ -81,7 +81,7 @@ pub(super) async fn connect(
     if mode.protocol == Protocol::Resp3 {
         say(&["HELLO", "3"]);
     }
-    // Send ONE explicitly too, since the owner's default may differ.
+    // Always send the consistency level, even if it is ONE, since the remote node's default may differ.
     say(&["CLIENT", "CONSISTENCY", mode.consistency.name()]);
     if mode.no_touch {
         say(&["CLIENT", "NO-TOUCH", "ON"]);

@@ -1,4 +1,5 @@
-//! A worker's pool of owner connections. Each stays on one thread, like its clients.
+//! A worker's pool of connections to slot owners. Each connection stays on one thread, as do the clients that
+//! use it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,7 +20,7 @@ use crate::node::Node;
 /// Idle timeout for dedicated connections.
 const IDLE_MAX: Duration = Duration::from_secs(10);
 
-/// Maximum time that requests fail fast after a connection failure.
+/// Maximum period after a connection failure during which requests fail immediately.
 const RECONNECT: Duration = Duration::from_millis(50);
 
 /// Owner, mode and link index.

@@ -1,4 +1,4 @@
-//! Raw replies from an owner.
+//! Raw replies from a slot owner.
 
 use std::io;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub(super) struct Replies {
 }
 
 impl Replies {
-    /// Creates an empty reply set for an owner.
+    /// Creates an empty set of replies from a slot owner.
     pub(super) fn new(owner: Address, token: Arc<str>) -> Replies {
         Replies { bytes: Vec::new(), ends: Vec::new(), redirects: Vec::new(), owner, token }
     }

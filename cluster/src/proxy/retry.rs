@@ -70,8 +70,8 @@ impl ForwardBatch {
         self.into_outcome(&own, wrote)
     }
 
-    /// Groups pending parts by owner. Parts for the same slot go to one owner in order, and none follows a
-    /// part that must be sent alone.
+    /// Groups the pending parts by slot owner. Parts for the same slot are sent to the same node, in order,
+    /// and are never queued behind a part that must be sent on its own.
     fn group_by_owner(&mut self, owners: &Owners, again: bool) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         let mut barred = SlotSet::new();

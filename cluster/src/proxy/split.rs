@@ -35,7 +35,7 @@ pub struct SlotRequest {
     pub slot: Slot,
     /// The request.
     pub request: OwnedRequest,
-    /// Positions of its keys among the original command's keys.
+    /// The positions of this part's keys among the keys of the original command.
     pub places: Vec<usize>,
 }
 
@@ -74,7 +74,8 @@ impl Split {
     }
 }
 
-/// Merges the parts' replies, given with their key positions. If any is an error, that becomes the reply.
+/// Merges the per-slot replies, each of which is passed with its key positions. If any reply is an error,
+/// that error is returned instead.
 pub(super) fn join(kind: MergeStrategy, parts: &[(&[u8], &[usize])], protocol: Protocol, out: &mut Vec<u8>) {
     let is_error = |reply: &[u8]| matches!(reply.first(), Some(b'-' | b'!'));
     if let Some((error, _)) = parts.iter().find(|(reply, _)| is_error(reply)) {

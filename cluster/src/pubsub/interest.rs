@@ -1,12 +1,12 @@
 //! The subscriptions this node advertises, so peers only send messages that have a subscriber here.
 //!
-//! Peers learn channel slots, not names, so a node stores at most 2 KiB per peer regardless of channel count.
-//! The tradeoff is that it receives messages for every channel in those slots. A node with a pattern
-//! subscriber receives everything. Sharded channels are excluded, since their messages stay on the slot's
-//! owner.
+//! Nodes advertise the slots of their channels rather than the names, so a node stores at most 2 KiB per peer
+//! regardless of the number of channels. The tradeoff is that a node receives messages for every channel in
+//! those slots. A node with a pattern subscriber receives all messages. Sharded channels are excluded, since
+//! their messages stay on the slot's owner.
 //!
-//! Each change is assigned a *version*. A peer that has received a version forwards everything wanted as of
-//! that version.
+//! Each change is assigned a *version*. Once a peer has received a version, it forwards the messages for all
+//! topics that were subscribed to as of that version.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -16,7 +16,7 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::watch;
 
-/// The unit of interest: one slot, or all patterns.
+/// A topic that a node can advertise to its peers: either one slot or all patterns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum InterestTopic {
     /// Channels that hash to this slot.
@@ -51,19 +51,20 @@ impl Topics {
     }
 }
 
-/// An interest update for a peer.
+/// An update that notifies a peer of this node's subscribed topics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum InterestUpdate {
-    /// The complete set of wanted topics.
+    /// The complete set of subscribed topics.
     Full(Topics),
-    /// Changed topics and whether each is now wanted; at most [`INTEREST_CHANGES_MAX`].
+    /// The topics that changed, each with its new subscription state. Holds at most [`INTEREST_CHANGES_MAX`]
+    /// entries.
     Changes(Vec<(InterestTopic, bool)>),
 }
 
 /// The topics this node is interested in.
 pub struct Interest {
     wanted: Mutex<InterestState>,
-    /// The current version. It wakes the task that updates the peers.
+    /// The current version. Changing it wakes the task that updates the peers.
     version: watch::Sender<u64>,
 }
 
@@ -112,8 +113,8 @@ impl Interest {
         }
     }
 
-    /// Removes topics with no subscribers. Called periodically; peers keep sending until then, so a quick
-    /// resubscribe need not wait for them.
+    /// Removes topics that have no subscribers. Called periodically. Peers keep forwarding messages until
+    /// then, so a client that resubscribes quickly does not have to wait for the peers to be updated.
     pub fn sweep(&self) {
         let wanted = &mut *self.wanted.lock();
         if wanted.idle.is_empty() {
@@ -125,12 +126,12 @@ impl Interest {
         self.version.send_replace(wanted.version);
     }
 
-    /// Returns the version a peer needs in order to forward everything currently wanted.
+    /// Returns the version that a peer needs in order to forward messages for all current subscriptions.
     pub fn last_added(&self) -> u64 {
         self.wanted.lock().last_added
     }
 
-    /// Subscribes to the version, starting with the current one.
+    /// Returns a receiver for version changes, starting with the current version.
     pub fn versions(&self) -> watch::Receiver<u64> {
         self.version.subscribe()
     }
@@ -187,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn slot_interest_lingers_after_last_unsubscribe() {
+    fn slot_stays_advertised_briefly_after_last_unsubscribe() {
         let interest = Interest::default();
         interest.add(slot(7));
         interest.add(slot(7));
@@ -221,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn peer_too_far_behind_gets_full_update() {
+    fn lagging_peer_receives_full_update() {
         let interest = Interest::default();
         let count = INTEREST_CHANGES_MAX as u64 + 10;
         (0..count).for_each(|number| interest.add(slot(number as u16)));

@@ -6,7 +6,7 @@
 //! # Layout
 //!
 //! - [`registry`]: the node's subscriptions and message delivery.
-//! - [`subscriber`]: a subscribed connection; [`channel`]: the subscribers to one name.
+//! - [`subscriber`]: a subscribed connection; [`channel`]: the subscribers of one channel or pattern.
 //! - [`message`]: message encoding.
 //! - [`interest`]: the subscriptions advertised to other nodes.
 //! - [`outbox`]: messages pushed to a client; `limit`: subscriber output buffer limits.

@@ -86,8 +86,8 @@ impl Outbox {
         inner.messages.drain(..).collect()
     }
 
-    /// Moves messages into `out` until it holds `room` bytes. The next push wakes `cx`; later pushes do not
-    /// until this is called again.
+    /// Moves messages into `out` until it holds `room` bytes. The next push wakes the task in `cx`. Further
+    /// pushes do not wake it until this method is called again.
     pub(crate) fn poll_take(&self, cx: &Context<'_>, out: &mut Vec<u8>, room: usize) -> OutboxPoll {
         let mut inner = self.inner.lock();
         let before = out.len();

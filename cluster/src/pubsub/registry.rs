@@ -21,11 +21,13 @@ type Channels = DashMap<Bytes, Arc<Channel>, foldhash::fast::RandomState>;
 
 /// The node's subscription registry.
 ///
-/// Lock order: a subscriber's names, the registry, a channel or the interest, an outbox.
+/// Locks must be acquired in this order: a subscriber's `names`, the registry, a `Channel` or the `Interest`,
+/// and finally an outbox.
 pub struct PubSub {
     channels: Channels,
     shard_channels: Channels,
-    /// Sorted by pattern, which is the delivery order for a subscriber to several patterns.
+    /// Pattern subscriptions, sorted by pattern. A client that subscribes to several patterns receives its
+    /// messages in this order.
     patterns: RwLock<BTreeMap<Bytes, Arc<Channel>>>,
     /// Length of `patterns`. Avoids locking in the common case where there are none.
     pattern_count: AtomicUsize,
@@ -174,7 +176,7 @@ impl PubSub {
         names.confirmed_count(scope)
     }
 
-    /// Returns the sorted names that have subscribers, optionally filtered by a pattern.
+    /// Returns the sorted names of the channels that have subscribers, optionally filtered by a pattern.
     pub fn active(&self, scope: SubscriptionKind, pattern: Option<&[u8]>) -> Vec<Bytes> {
         let wanted = |name: &Bytes| pattern.is_none_or(|pattern| glob::matches(pattern, name));
         let mut names: Vec<Bytes> = match scope {
@@ -192,7 +194,7 @@ impl PubSub {
         names
     }
 
-    /// Returns a name's subscriber count, excluding matching pattern subscribers.
+    /// Returns the number of subscribers to a channel, excluding pattern subscribers.
     pub fn subscriber_count(&self, scope: SubscriptionKind, name: &[u8]) -> usize {
         match scope {
             SubscriptionKind::Channel => find(&self.channels, name).map_or(0, |found| found.len()),

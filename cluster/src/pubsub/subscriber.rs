@@ -36,7 +36,7 @@ pub struct Subscriber {
     count: AtomicUsize,
 }
 
-/// The names a connection is subscribed to.
+/// The channels and patterns that a connection is subscribed to.
 #[derive(Default)]
 pub(super) struct SubscribedNames {
     channels: BTreeSet<Bytes>,
@@ -53,7 +53,8 @@ impl SubscribedNames {
         }
     }
 
-    /// Returns the count used in confirmations. Sharded channels are counted separately.
+    /// Returns the subscription count reported in subscribe and unsubscribe replies. Sharded channels are
+    /// counted separately.
     pub(super) fn confirmed_count(&self, scope: SubscriptionKind) -> usize {
         match scope {
             SubscriptionKind::Channel | SubscriptionKind::Pattern => {
@@ -100,7 +101,7 @@ impl Subscriber {
     /// Sends a message, disconnecting the subscriber if it exceeds its output buffer limit.
     pub(super) fn push(&self, message: Bytes, limit: &OutputLimit) {
         let queued = self.outbox.push(message) as u64;
-        // Most subscribers are well under the limits, so skip the clock and the lock.
+        // Most subscribers are well under the limits, so avoid reading the clock and taking the lock.
         if queued <= limit::lowest_limit(limit) {
             return;
         }
@@ -143,22 +144,23 @@ impl Subscription {
         self.subscriber.count.load(Ordering::Relaxed)
     }
 
-    /// Returns the count used in confirmations. Sharded channels are counted separately.
+    /// Returns the subscription count reported in subscribe and unsubscribe replies. Sharded channels are
+    /// counted separately.
     pub fn confirmed_count(&self, scope: SubscriptionKind) -> usize {
         self.subscriber.names.lock().confirmed_count(scope)
     }
 
-    /// Subscribes to a name. Returns the count for the confirmation.
+    /// Subscribes to a channel or pattern. Returns the subscription count to include in the reply.
     pub fn subscribe(&self, scope: SubscriptionKind, name: &[u8]) -> usize {
         self.pubsub.subscribe(&self.subscriber, scope, name)
     }
 
-    /// Unsubscribes from a name. Returns the count for the confirmation.
+    /// Unsubscribes from a channel or pattern. Returns the subscription count to include in the reply.
     pub fn unsubscribe(&self, scope: SubscriptionKind, name: &[u8]) -> usize {
         self.pubsub.unsubscribe(&self.subscriber, scope, name)
     }
 
-    /// Returns all names in a scope, sorted.
+    /// Returns the sorted names of all subscriptions of the given kind.
     pub fn names(&self, scope: SubscriptionKind) -> Vec<Bytes> {
         self.subscriber.names.lock().for_scope(scope).iter().cloned().collect()
     }

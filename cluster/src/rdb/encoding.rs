@@ -6,7 +6,8 @@ use shared::limits::BULK_BYTES_MAX;
 
 use super::error::Error;
 
-/// Maximum bytes a value may expand by while being read, through decompression and repeated names.
+/// Maximum number of bytes by which decompression and repeated field names may expand a value while it is
+/// read.
 const EXPANSION_BYTES_MAX: usize = BULK_BYTES_MAX;
 
 pub(super) const CUT_SHORT: Error = Error::Damaged("unexpected end of data");
@@ -38,7 +39,7 @@ pub(super) fn too_large() -> Error {
     Error::Lacks(format!("imported values larger than {BULK_BYTES_MAX} bytes"))
 }
 
-/// A sequential byte reader. Never sizes an allocation from a number in the input.
+/// A sequential byte reader. It never uses a number from the input as an allocation size.
 pub(super) struct RdbInput<'a> {
     rest: &'a [u8],
     /// How much of [`EXPANSION_BYTES_MAX`] the current value has used.
@@ -60,7 +61,7 @@ impl<'a> RdbInput<'a> {
         if self.rest.is_empty() { Ok(()) } else { Err(Error::Damaged("unexpected trailing bytes")) }
     }
 
-    /// Charges `bytes` to the expansion limit.
+    /// Counts `bytes` toward the expansion limit.
     pub(super) fn expand(&mut self, bytes: usize) -> Result<(), Error> {
         self.expanded = self.expanded.saturating_add(bytes);
         if self.expanded > EXPANSION_BYTES_MAX { Err(too_large()) } else { Ok(()) }

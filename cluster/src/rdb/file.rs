@@ -22,7 +22,7 @@ const DEADLINE_S: u8 = 0xfd;
 const DATABASE: u8 = 0xfe;
 const END: u8 = 0xff;
 
-/// Maximum key bytes quoted in a message.
+/// Maximum number of bytes of a key to quote in a message.
 const QUOTED_BYTES_MAX: usize = 256;
 
 /// Formats a key on a single line for use in messages.
@@ -34,7 +34,7 @@ pub fn quoted(key: &[u8]) -> String {
     }
 }
 
-/// Returns true if the bytes start like a snapshot of any version.
+/// Returns true if the bytes begin with a snapshot header of any version.
 pub fn is_snapshot(bytes: &[u8]) -> bool {
     bytes.starts_with(b"REDIS") || bytes.starts_with(b"VALKEY")
 }
@@ -168,7 +168,8 @@ pub struct SnapshotWriter {
 }
 
 impl SnapshotWriter {
-    /// Starts a snapshot at `now_s` (Unix seconds). `functions` is the value of the functions global.
+    /// Starts a snapshot with the timestamp `now_s` (Unix seconds). `functions` is the global value that
+    /// stores the function libraries.
     pub fn new(now_s: u64, functions: &[u8]) -> SnapshotWriter {
         let mut bytes = vec![0; HEADER_BYTES];
         bytes.push(AUX_FIELD);

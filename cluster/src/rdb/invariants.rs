@@ -11,7 +11,7 @@ use crate::keyspace::entry::{KeyEntry, NEVER};
 ///
 /// # Panics
 ///
-/// An accepted value fails to round-trip through the log or its own payload.
+/// Panics if an accepted value does not round-trip through the log format or its DUMP payload.
 pub fn check_input(bytes: &[u8]) -> usize {
     let mut entries = Vec::new();
     for version in [Version::REDIS, Version::VALKEY] {

@@ -1,4 +1,4 @@
-//! Function libraries, stored as source code in both RDB and the node's global.
+//! Function libraries, which are stored as source code both in RDB files and in a global value on the node.
 
 use shared::resp::write;
 
@@ -9,7 +9,7 @@ use super::version::Version;
 /// The opcode preceding a library's source.
 pub(super) const LIBRARY: u8 = 0xf5;
 
-/// Splits the global's value into library sources.
+/// Splits the stored global value into the source code of each library.
 pub fn split(mut global: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let line = global.split_off(..global.iter().position(|byte| *byte == b'\n')? + 1)?;
@@ -18,7 +18,7 @@ pub fn split(mut global: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Builds the global's value from library sources.
+/// Combines the source code of the libraries into a single global value.
 pub fn join(sources: &[impl AsRef<[u8]>]) -> Vec<u8> {
     let mut global = Vec::new();
     sources.iter().for_each(|source| write::bulk(&mut global, source.as_ref()));
@@ -35,7 +35,7 @@ pub fn name(source: &[u8]) -> Option<&[u8]> {
     })
 }
 
-/// Appends the global's libraries as file records.
+/// Appends the stored libraries as RDB file records.
 pub(super) fn write(global: &[u8], out: &mut Vec<u8>) {
     for source in split(global) {
         out.push(LIBRARY);
@@ -43,7 +43,7 @@ pub(super) fn write(global: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// Returns the FUNCTION DUMP payload for the global's value.
+/// Returns the FUNCTION DUMP payload for the stored libraries.
 pub fn dump(global: &[u8]) -> Vec<u8> {
     let mut body = Vec::new();
     write(global, &mut body);
@@ -54,7 +54,8 @@ pub fn dump(global: &[u8]) -> Vec<u8> {
 ///
 /// # Errors
 ///
-/// [`Error::Envelope`] on a bad version or checksum; another error if it contains anything but libraries.
+/// [`Error::Envelope`] if the version or checksum is invalid. Returns a different error if the payload
+/// contains anything other than libraries.
 pub fn restore(payload: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
     let (mut input, mut sources) = (RdbInput::new(Version::unseal(payload)?.1), Vec::new());
     while !input.rest().is_empty() {

@@ -36,7 +36,8 @@ pub fn dump(entry: &KeyEntry) -> Vec<u8> {
     version.seal(payload)
 }
 
-/// Returns true if the bytes have a known RDB version where a payload would. They may still be corrupt.
+/// Returns true if the bytes contain a known RDB version at the position expected in a DUMP payload. The data
+/// may still be corrupt.
 pub fn looks_like_payload(bytes: &[u8]) -> bool {
     Version::from_payload(bytes).is_some()
 }

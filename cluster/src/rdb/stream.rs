@@ -17,11 +17,12 @@ use crate::keyspace::value::stream::{ConsumerGroup, Stream, StreamEntry, StreamI
 const DELETED: i64 = 1;
 const SAME_NAMES: i64 = 2;
 
-/// When writing, a listpack is closed at this many entries or past this size.
+/// When writing, a new listpack is started once the current one reaches this number of entries or exceeds
+/// this size.
 const LISTPACK_ENTRIES_MAX: usize = 100;
 const LISTPACK_BYTES: usize = 4_096;
 
-/// Maximum fields per entry. No request could add more.
+/// Maximum number of fields per entry. A single request cannot contain more than this.
 const FIELDS_MAX: usize = REQUEST_ARGS_MAX / 2;
 
 /// Length of a binary-encoded ID.
@@ -87,7 +88,7 @@ pub(super) fn read(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<Str
     Ok(stream)
 }
 
-/// Adds a listpack's entries to a stream. `input` tracks how much they expand.
+/// Adds a listpack's entries to a stream. `input` tracks their expanded size.
 fn read_entries(
     stream: &mut Stream,
     base: StreamId,

@@ -75,7 +75,7 @@ pub(super) fn write(entry: &KeyEntry, out: &mut Vec<u8>) {
                 put_string(out, name);
                 put_string(out, value);
                 if has_deadlines {
-                    // Valkey also uses all ones for a field with no expiry.
+                    // Valkey also encodes a field with no expiry by setting all bits to 1.
                     out.extend_from_slice(&hash.expiry(name).to_le_bytes());
                 }
             }
@@ -141,7 +141,7 @@ fn read_collection(input: &mut RdbInput<'_>, kind: u8, version: Version) -> Resu
         REDIS_STREAM_4 if !is_valkey => stream::read(input, StreamLayout::WithProducers)?.into(),
         REDIS_STREAM_5 if !is_valkey => stream::read(input, StreamLayout::WithReleasedEntries)?.into(),
         MODULE => return Err(Error::Lacks(format!("values of module type {}", module_name(input)?))),
-        REDIS_ARRAY if !is_valkey => return Err(Error::Lacks("an array".into())),
+        REDIS_ARRAY if !is_valkey => return Err(Error::Lacks("arrays".into())),
         _ => return Err(Error::Lacks(format!("values of RDB type {kind}"))),
     })
 }

@@ -14,7 +14,7 @@ pub(super) fn checksum(bytes: &[u8]) -> [u8; 8] {
     CRC.checksum(bytes).to_le_bytes()
 }
 
-/// A supported format version. After 11, Redis and Valkey use the same codes for different types.
+/// A supported format version. After version 11, Redis and Valkey use the same codes for different types.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Version(u16);
 

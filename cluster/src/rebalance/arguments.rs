@@ -11,7 +11,7 @@ pub struct RebalanceArgs {
     pub node: (String, u16),
     /// Nodes that must join the cluster first.
     pub added: Vec<(String, u16)>,
-    /// Primaries to drain of all slots, by node ID or `HOST:PORT`.
+    /// The primaries to move all slots away from, given by node ID or `HOST:PORT`.
     pub drained: Vec<String>,
     /// True to only print the plan.
     pub only_plan: bool,
@@ -32,7 +32,7 @@ impl RebalanceArgs {
     /// Parses the arguments after `rebalance`. `password` comes from the environment.
     ///
     /// # Errors
-    /// A user-facing error message.
+    /// Returns a user-facing message if the arguments are invalid.
     pub fn parse(
         words: impl Iterator<Item = String>,
         password: Option<String>,

@@ -9,8 +9,8 @@ use crate::node::Node;
 /// Retry interval. The cluster may not be up yet, or may be busy with another new node.
 const AGAIN_AFTER: Duration = Duration::from_secs(2);
 
-/// Joins the cluster via `seed` and returns once the slots are rebalanced. A node that has slots or is a
-/// replica joined on a previous run and is left unchanged.
+/// Joins the cluster via `seed` and returns once the slots are rebalanced. If the node already owns slots or
+/// is a replica, it must have joined on a previous run, so it is left unchanged.
 pub async fn join(node: &Node, seed: (String, u16)) {
     let is_new = |engine: &crate::engine::Engine| {
         let me = engine.topology().me();
@@ -29,7 +29,7 @@ pub async fn join(node: &Node, seed: (String, u16)) {
 
 async fn try_join(node: &Node, mut arguments: RebalanceArgs) -> Result<(), String> {
     let (config, (host, port)) = (node.config(), &arguments.node);
-    // The local address used to reach the seed is also how the seed reaches this machine.
+    // The seed can reach this machine at the local address of our connection to it.
     let probe = time::timeout(AGAIN_AFTER, TcpStream::connect_with(host, *port, None)).await;
     let own = probe.map_err(std::io::Error::other).and_then(|stream| stream?.local_addr());
     let own = own.map_err(|why| format!("{host}:{port}: {why}"))?.ip();

@@ -1,12 +1,12 @@
-//! Copies the cluster's functions and users to a new node. They belong to no slot, so migration does not
-//! carry them.
+//! Copies the cluster's functions and users to a new node. They are not part of any slot, so slot migration
+//! does not transfer them.
 
 use shared::resp::Value;
 
 use super::RebalanceArgs;
 use super::overview::send_command;
 
-/// Copies the seed node's libraries and users whose names `new` lacks.
+/// Copies libraries and users from the seed node, skipping names that already exist on `new`.
 ///
 /// # Errors
 /// A node rejects a command, or a library or user is not valid UTF-8.

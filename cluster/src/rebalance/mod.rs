@@ -9,9 +9,9 @@
 //! - [`arguments`]: argument parsing.
 //! - [`overview`]: the cluster's nodes and their slots.
 //! - [`plan`]: the slots to move.
-//! - [`mover`]: moves them and shows progress.
+//! - [`mover`]: moves the slots and shows progress.
 //! - [`globals`]: copies the cluster's functions and users to a new node.
-//! - [`auto_join`]: does all this automatically for a new node.
+//! - [`auto_join`]: joins the cluster and rebalances it automatically for a new node.
 
 pub mod arguments;
 pub mod auto_join;
@@ -29,7 +29,7 @@ use self::plan::SlotMove;
 
 /// Timeout for all nodes to discover a new node, in milliseconds.
 const JOIN_MS: u64 = 30_000;
-/// Timeout for the seed node to learn the new slot owners, in milliseconds.
+/// How long to wait for the seed node to report the new slot owners, in milliseconds.
 const KNOWN_MS: u64 = 10_000;
 /// Polling interval, in milliseconds.
 const LOOK_MS: u64 = 100;
@@ -37,7 +37,8 @@ const LOOK_MS: u64 = 100;
 /// Rebalances the slots, or prints the plan.
 ///
 /// # Errors
-/// A user-facing message. Slots already moved stay with their new owner; the rest stay with the old one.
+/// Returns a user-facing message on failure. Slots that have already moved stay with their new owner, and the
+/// rest stay with their original owner.
 pub async fn run(arguments: RebalanceArgs) -> Result<(), String> {
     let mut survey = ClusterOverview::fetch(&arguments).await?;
     let mut added = Vec::new();
@@ -83,7 +84,8 @@ pub async fn run(arguments: RebalanceArgs) -> Result<(), String> {
     Ok(())
 }
 
-/// Waits until the seed node sees the new slot owners, so the user's next command shows the same result.
+/// Waits until the seed node reports the new slot owners, so that the user's next command shows the same
+/// result.
 async fn wait_for_new_owners(arguments: &RebalanceArgs, moves: &[SlotMove]) -> Result<(), String> {
     let until = Instant::now() + Duration::from_millis(KNOWN_MS);
     loop {

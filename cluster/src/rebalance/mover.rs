@@ -22,7 +22,7 @@ const LOOK_MS: u64 = 50;
 /// Progress bar width, in characters.
 const BAR: usize = 30;
 
-/// Maximum attempts to reach an unresponsive node.
+/// Maximum number of attempts to reach an unresponsive node.
 const TRIES: usize = 100;
 
 pub(super) struct SlotMover<'m> {

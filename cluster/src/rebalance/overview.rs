@@ -16,9 +16,9 @@ pub struct Primary {
     pub id: NodeId,
     /// The client-facing address.
     pub address: (String, u16),
-    /// The slots it owns.
+    /// The slots that the primary owns.
     pub slots: SlotSet,
-    /// True if the queried node considers it reachable.
+    /// True if the queried node reports this primary as reachable.
     pub reachable: bool,
 }
 
@@ -43,7 +43,7 @@ impl ClusterOverview {
             primaries.extend(parse_primary(line)?);
         }
         for primary in &mut primaries {
-            // A node that does not know its own address must be the one we queried.
+            // A node that is listed without an address must be the one we queried.
             if primary.address.0.is_empty() {
                 primary.address.0.clone_from(&arguments.node.0);
             }
@@ -86,7 +86,8 @@ impl ClusterOverview {
         nodes.iter().all(|new| self.primaries.iter().any(|primary| primary.id == *new && primary.reachable))
     }
 
-    /// Returns true if all primaries know each other, which is required for sending slots.
+    /// Returns true if all primaries have discovered each other, which is required before slots can be
+    /// migrated.
     pub async fn has_converged(&self) -> bool {
         let names =
             |survey: &ClusterOverview| survey.primaries.iter().map(|primary| primary.id).collect::<Vec<_>>();
@@ -109,7 +110,7 @@ impl ClusterOverview {
     /// Resolves the IDs of the primaries to drain.
     ///
     /// # Errors
-    /// One of them does not exist.
+    /// Fails if one of the specified primaries does not exist.
     pub fn resolve_drained(&self, names: &[String]) -> Result<Vec<NodeId>, String> {
         let find = |name: &String| {
             let named = |primary: &&Primary| {

@@ -1,4 +1,4 @@
-//! Plans the fewest moves that give every primary the same number of slots. No I/O.
+//! Computes the smallest set of moves that gives every primary the same number of slots. Performs no I/O.
 
 use std::cmp::Reverse;
 
@@ -20,8 +20,8 @@ pub struct SlotMove {
     pub slots: SlotSet,
 }
 
-/// Computes the plan. Primaries in `drained` end up with no slots; the others' slot counts differ by at most
-/// one.
+/// Computes the plan. Primaries in `drained` end up with no slots, and the slot counts of the remaining
+/// primaries differ by at most one.
 ///
 /// # Errors
 /// A slot has no owner, a primary with slots is unreachable, or no primaries would remain.
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn new_node_gets_its_share_and_nothing_else_moves() {
+    fn adding_a_node_moves_only_its_share_of_slots() {
         assert_eq!(plan(&three_primaries(), &[]).unwrap(), []);
         let mut four = three_primaries();
         four.push(primary(4, SlotSet::new()));

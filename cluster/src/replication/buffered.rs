@@ -1,6 +1,6 @@
-//! Records a replica buffers until the remaining parts of their writes arrive.
+//! Buffers log records on a replica until all parts of a write have arrived.
 
-use persistence::{Offsets, RequiredEnds};
+use persistence::{Offsets, RequiredOffsets};
 use shared::limits::RANGES;
 
 /// Records that are not yet logged or applied.
@@ -10,7 +10,7 @@ pub(super) struct BufferedRecords {
     runs: Vec<(usize, Vec<u8>)>,
     /// Buffered bytes per range.
     bytes: Offsets,
-    required: RequiredEnds,
+    required: RequiredOffsets,
 }
 
 impl BufferedRecords {

@@ -2,10 +2,11 @@
 //! enough.
 //!
 //! The replica first sends a digest of each slot in the range. It is not yet applying records for this range,
-//! so a slot stays unchanged until it arrives. The primary compares one slot at a time: under the slot lock,
-//! it computes its own digest and reads the log's end offset (the cut). If the digests match, both sides
-//! reflect the log up to the cut, and writes continue. How the replica got its data is irrelevant: its log
-//! may have a different author, or an earlier sync may have been interrupted.
+//! so each slot stays unchanged until the primary sends it. The primary compares one slot at a time: while
+//! holding the slot lock, it computes its own digest and reads the log's end offset (`cut`). If the digests
+//! match, both nodes reflect the log up to that offset, and writes continue. It does not matter where the
+//! replica's data came from: its log may have been written by a different primary, or an earlier sync may
+//! have been interrupted.
 
 use persistence::Store;
 use rustidocs_runtime::task::yield_now;

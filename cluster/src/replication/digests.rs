@@ -1,17 +1,17 @@
 //! The primary uses background digests to verify that its replicas hold the same data. Mismatched ranges are
 //! repaired.
 //!
-//! For each replica, the primary cycles through its slots. Under the slot lock, it computes the digest and
-//! reads the end offset of the range's log (the cut). The replica compares once it has applied exactly the
-//! records before the cut, so both nodes see the same point in the slot's history. This works because the
-//! digest is sent before any record starting at the cut: everything sent earlier was written before the lock
-//! was taken. Digests therefore stay out of the log.
+//! For each replica, the primary cycles through its slots. While holding the slot lock, it computes the
+//! digest and reads the end offset of the range's log (`cut`). The replica compares digests once it has
+//! applied exactly the records before that offset, so both nodes hash the slot at the same point in its
+//! history. This works because the digest is sent before any record that starts at that offset: everything
+//! sent earlier was written before the lock was taken. Digests therefore do not need to be stored in the log.
 //!
 //! Large slots are compared in chunks to avoid holding locks for long. Key hashing differs between nodes, so
-//! each chunk lists its keys. The slot's key count reveals whether the replica has extra ones.
+//! each chunk lists its keys. Comparing the slot's key count detects extra keys on the replica.
 //!
-//! The primary is authoritative. If a range differs, the replica's next link receives the differing slots
-//! instead of resuming from its log.
+//! The primary is authoritative. If a range does not match, the replica receives the mismatched slots on its
+//! next connection instead of resuming from its log.
 
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
@@ -29,19 +29,20 @@ use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::{Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 
-/// Key count beyond which a slot is split into chunks and a step ends (about 0.2 ms).
+/// Number of keys after which a step ends (about 0.2 ms). Slots with more keys are split into chunks.
 pub(super) const KEYS_MAX: usize = 1_024;
 
 /// The equivalent byte limit. A larger value is still hashed under a single lock, as in a dump.
 pub(super) const BYTES_MAX: usize = 1024 * 1024;
 
-/// Maximum digests per step. The next step waits until all records they cover have been sent to the replica.
+/// Maximum number of digests per step. The next step waits until all records covered by these digests have
+/// been sent to the replica.
 pub(super) const OPEN_MAX: usize = 64;
 
-/// Caps steps at 1/N of the time.
+/// Limits digest computation to 1/N of wall-clock time.
 const SHARE: u32 = 100;
 
-/// Maximum time counted as a step's work, per [`BYTES_MAX`] (rounded up).
+/// Maximum time that is counted as work for every [`BYTES_MAX`] bytes (rounded up) hashed in a step.
 const WORK_MAX: Duration = Duration::from_millis(5);
 
 /// Config polling interval while digests are disabled.
@@ -54,23 +55,24 @@ pub(super) struct DigestSender {
     from: u64,
     /// When the next step is due.
     due: Instant,
-    /// Ranges and cuts of the last digests.
+    /// The range and log offset of each digest sent in the last step.
     open: Vec<(usize, u64)>,
 }
 
 impl DigestSender {
-    /// Starts at a random slot, or short-lived links would never reach the last slots.
+    /// Starts at a random slot, because otherwise short-lived links would never reach the last slots.
     pub(super) fn new() -> DigestSender {
         DigestSender { slot: Slot::wrapping(random_u64()), from: 0, due: Instant::now(), open: Vec::new() }
     }
 
     /// Time until there is work to do.
     pub(super) fn idle_time(&self) -> Duration {
-        // The step is waiting for records to be written, which wakes the feed.
+        // The step is waiting for records to be written, and that write will wake the replication task.
         if self.open.is_empty() { self.due.saturating_duration_since(Instant::now()) } else { Duration::MAX }
     }
 
-    /// Appends the next digests, if due. `told` holds each range's offset sent to the replica so far.
+    /// Appends the next digests if they are due. `told` holds, for each range, the log offset up to which
+    /// records have been sent to the replica.
     pub(super) fn step(&mut self, node: &Node, store: &Store, told: &Offsets, output: &mut Vec<u8>) {
         self.open.retain(|(range, cut)| told[*range] < *cut);
         let began = Instant::now();
@@ -124,7 +126,7 @@ fn throttle_delay(took: Duration, bytes: usize) -> Duration {
 pub(super) struct DigestChunk {
     /// Number of keys in the slot.
     pub(super) held: usize,
-    /// The length-prefixed keys covered by the digest; empty if it covers all.
+    /// The length-prefixed keys covered by the digest. Empty if the digest covers the entire slot.
     named: Vec<u8>,
     pub(super) digest: u64,
     /// Number of keys that the digest covers.
@@ -181,7 +183,8 @@ pub(super) fn sum<'e>(entries: impl Iterator<Item = &'e KeyEntry>) -> u64 {
     entries.map(digest).fold(0, u64::wrapping_add)
 }
 
-/// Mixes in the digest of the globals stored with a slot. Every chunk of the slot covers them.
+/// Mixes in the digest of the global values stored with a slot. These values are included in every chunk of
+/// the slot.
 fn with_globals(node: &Node, slot: Slot, digest: u64) -> u64 {
     digest.wrapping_add(node.keyspace.globals.digest(slot).unwrap_or(0))
 }
@@ -195,7 +198,7 @@ pub(super) struct PrimaryDigest {
     /// Number of keys in the slot.
     pub(super) held: u64,
     pub(super) digest: u64,
-    /// The length-prefixed keys covered by the digest; empty if it covers all.
+    /// The length-prefixed keys covered by the digest. Empty if the digest covers the entire slot.
     pub(super) keys: Vec<u8>,
 }
 
@@ -213,7 +216,7 @@ impl PrimaryDigest {
     }
 }
 
-/// Digests waiting for the local log to reach their cuts.
+/// Digests that cannot be checked until the local log reaches the offsets at which they were computed.
 #[derive(Debug, Default)]
 pub(super) struct PendingDigests {
     digests: VecDeque<PrimaryDigest>,
@@ -234,7 +237,7 @@ impl PendingDigests {
         self.digests.is_empty()
     }
 
-    /// Compares any digests due before this effect is applied to the slot.
+    /// Checks the pending digests that must be compared before this write is applied to the slot.
     pub(super) fn before_effect(
         &mut self,
         node: &Node,
@@ -245,7 +248,7 @@ impl PendingDigests {
         self.compare(node, locks, |expected| expected.slot == slot && expected.cut <= position);
     }
 
-    /// Compares any digests due once a range is applied up to `end`.
+    /// Checks the pending digests that can be compared once a range's log has been applied up to `end`.
     pub(super) fn on_offset_reached(&mut self, node: &Node, range: usize, end: u64) {
         let mut locks = PartitionLocks::one_at_a_time(&node.keyspace);
         self.compare(node, &mut locks, |expected| expected.slot.range() == range && expected.cut <= end);
@@ -340,7 +343,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(30))]
 
         #[test]
-        fn digest_detects_a_single_differing_key(seed: u64, count in 1_u64..5_000, long in 1_usize..400) {
+        fn digest_detects_mismatch_in_a_single_key(seed: u64, count in 1_u64..5_000, long in 1_usize..400) {
             let (here, there) = (Keyspace::new(seed, 0), Keyspace::new(seed ^ 1, 0));
             let mut rng = Rng::from_seed(seed);
             let mut value = |number: u64| vec![number as u8; rng.below(long as u64) as usize + 1];

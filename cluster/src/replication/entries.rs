@@ -7,8 +7,8 @@ use shared::slot::Slot;
 use crate::keyspace::Keyspace;
 use crate::log::replay::write_base_entry;
 
-/// Returns a slot's entries and the log offset they are current as of. With `for_replica`, includes the
-/// globals stored with the slot.
+/// Returns a slot's entries and the log offset that they correspond to. If `for_replica` is true, also
+/// includes the global values stored with the slot.
 pub(crate) fn dump_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_replica: bool) -> (u64, Vec<u8>) {
     let mut entries = Vec::new();
     let partition = keyspace.lock(slot.partition());

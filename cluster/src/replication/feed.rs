@@ -28,8 +28,8 @@ use crate::topology::nodes_conf::extensions;
 /// Idle time before the primary requests a heartbeat from a replica, in milliseconds.
 const IDLE_MS: u64 = 1_000;
 
-/// How long replies wait for a replica whose socket is full, in milliseconds. After that, they skip it until
-/// sending has caught up.
+/// How long replies wait for a replica whose socket buffer is full, in milliseconds. After that, replies no
+/// longer wait for the replica until the pending data has been sent.
 const SLOW_MS: u64 = 50;
 
 /// Approximate number of bytes buffered per write.
@@ -63,7 +63,7 @@ pub enum FeedError {
 pub struct ReplicaState {
     /// The replica's listening port.
     pub port: u16,
-    /// The replica's copy ID within its shard, in cluster mode.
+    /// The ID that identifies the replica within its shard. Only set in cluster mode.
     pub copy: Option<CopyId>,
     /// The replica's log history.
     pub history: LogHistory,
@@ -156,7 +156,7 @@ struct Feed<'f> {
     told: mpsc::Receiver<RangeDigests>,
     /// Sends digests to the replica.
     digest_sender: DigestSender,
-    /// Version of the last shard slot change sent to the replica.
+    /// Version of the most recent change to the shard's slots that was sent to the replica.
     told_shard: u64,
     /// Number of ack requests sent to the replica.
     asked: u64,
@@ -360,9 +360,11 @@ impl<'f> Feed<'f> {
         let mut wanted = self.node.replication.feeds.watch_requested();
         loop {
             let generation = self.queue_records()?;
-            // Must follow `take`, so a change made before a generation was written is sent ahead of it.
+            // This must run after `take`, so that a change made before a generation was written is sent
+            // before that generation.
             self.queue_shard_update();
-            // Must follow `take`, so the queued records end before the data being hashed now.
+            // This must run after `take`, so that the queued records are not newer than the data being
+            // hashed.
             self.digest_sender.step(self.node, self.store, &self.next, &mut self.output);
             let wants = *wanted.borrow_and_update();
             PrimaryFrame::Generation { generation, wanted: wants }.encode(&mut self.output);

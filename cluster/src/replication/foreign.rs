@@ -1,5 +1,5 @@
 //! Replication from a Redis or Valkey primary (`PSYNC`). The node receives a snapshot followed by commands,
-//! executes them, and writes the effects to its own log.
+//! executes the commands, and records the resulting changes in its own log.
 //!
 //! The stream position is kept only in memory, so a dropped link resumes where it left off but a restart
 //! needs a new snapshot.
@@ -39,7 +39,7 @@ const LINE_BYTES_MAX: usize = 1_024;
 /// Length of the EOF marker for a snapshot of unknown size, in bytes.
 const MARK_BYTES: usize = 40;
 
-/// Keys read or stored between clock checks.
+/// Number of keys to read or store between checks of the elapsed time.
 const KEYS_AT_ONCE: usize = 1_024;
 
 /// The reason a link closed.
@@ -127,7 +127,7 @@ impl<'f> Follower<'f> {
         }
         self.node.replication.link.lock().trouble = None;
         self.import.abandon_transaction();
-        // A transaction's bytes only count once it completes.
+        // A transaction's bytes are not added to the offset until the transaction is complete.
         let (mut uncounted, mut needed) = (0, 0);
         let mut asked = true;
         loop {
@@ -202,7 +202,7 @@ impl<'f> Follower<'f> {
         Ok((connection, Some((position, snapshot))))
     }
 
-    /// Replaces all data with a snapshot. Reads are not served during this.
+    /// Replaces all data with a snapshot. Reads are not served until this completes.
     async fn replace(
         &mut self,
         connection: &mut Connection<'_>,

@@ -34,7 +34,7 @@ pub const INCOMPLETE: u64 = u64::MAX;
 /// The sync strategy for a range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SyncMode {
-    /// The primary sends its log from where the replica's ends.
+    /// The primary sends its log starting at the offset where the replica's log ends.
     Partial,
     /// The primary sends the entries of the slots that differ from the replica's [`RangeDigests`].
     Full,
@@ -117,20 +117,21 @@ pub enum PrimaryFrame<'a> {
         held: u64,
         /// Sum of the key digests.
         digest: u64,
-        /// The keys covered by the digest, each with a four-byte length prefix; empty if it covers all.
+        /// The keys covered by the digest, each with a four-byte length prefix. Empty if the digest covers
+        /// the entire slot.
         keys: &'a [u8],
     },
     /// The primary has sent everything up to this generation. The replica replies with an [`Ack`].
     Generation {
         /// A generation of the primary's store.
         generation: u64,
-        /// A generation that a client wants on the replica's disk.
+        /// The generation that a client is waiting for the replica to persist.
         wanted: u64,
     },
 }
 
-/// A replica's digests for a range that needs a full sync. After the plan, it sends one per such range, in
-/// order.
+/// A replica's digests for a range that needs a full sync. After receiving the sync plan, the replica sends
+/// one of these frames for each range to be fully synced, in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeDigests {
     /// The range, 0 to 15.

@@ -1,7 +1,7 @@
 //! Applies the primary's frames to the log and keyspace.
 //!
 //! Records are appended verbatim and applied under a single per-range lock, which rewrites also take.
-//! Otherwise a dump between the two steps would miss effects that are already logged.
+//! Otherwise a dump between the two steps would miss writes that are already logged.
 //!
 //! Outside cluster mode, a write can span several ranges. Its records are buffered until all parts arrive,
 //! then applied with all affected partitions locked. A full sync cannot keep writes atomic, so while it runs
@@ -10,7 +10,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use persistence::{AppendOutcome, LogHistory, RangeReceiver, Replay, RequiredEnds, Store, UnappliedRecords};
+use persistence::{
+    AppendOutcome, LogHistory, RangeReceiver, Replay, RequiredOffsets, Store, UnappliedRecords,
+};
 use rustidocs_runtime::time;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
 use shared::slot::Slot;
@@ -61,20 +63,20 @@ enum RangeState {
 
 struct FullSync {
     receive: RangeReceiver,
-    /// The cut of each slot received.
+    /// For each slot received, the log offset that its entries correspond to.
     cuts: Vec<Option<u64>>,
-    /// Number of slots received with entries. The others already matched.
+    /// Number of slots whose entries were received. The remaining slots already matched the primary.
     came: u64,
     /// True once all slots have arrived.
     ended: bool,
 }
 
-/// Controls how long partitions stay locked while effects are applied.
+/// Controls how long partitions stay locked while replicated changes are applied.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum LockScope {
-    /// Each effect is a complete write, so readers may run between effects.
+    /// Each change is a complete write, so readers may run between changes.
     EachEffect,
-    /// Readers wait until all effects are applied.
+    /// Readers wait until all changes have been applied.
     Together,
 }
 
@@ -93,7 +95,7 @@ pub(super) struct Ingester<'i> {
     store: &'i Store,
     clock: Clock,
     ranges: [RangeState; RANGES],
-    /// Digests waiting for the local log to reach their cuts.
+    /// Digests that cannot be checked until the local log reaches the offsets at which they were computed.
     pending: PendingDigests,
     held: BufferedRecords,
 }
@@ -114,7 +116,7 @@ impl<'i> Ingester<'i> {
         let agreed = history.common_prefix(ends, &store.history(), &mine);
         for range in 0..RANGES {
             if store.is_receiving(range) {
-                // An incomplete range has nothing to lose, and its log cannot be resumed.
+                // An incomplete range has no data worth preserving, and its log cannot be resumed.
                 match modes[range] {
                     SyncMode::Full => continue,
                     SyncMode::Partial => {
@@ -131,7 +133,8 @@ impl<'i> Ingester<'i> {
                 SyncMode::Full if agreed != mine[range] && !may_replace => {
                     return Err(IngestError::WouldLose);
                 }
-                // The history will now list the author of this range's log, which was a different node.
+                // This range's log was written by a different node from the one that the new history will
+                // list.
                 SyncMode::Full if agreed != mine[range] => {
                     begin_replacing(node, store)?;
                     drop(store.receive(range, 0)?);
@@ -140,7 +143,7 @@ impl<'i> Ingester<'i> {
             }
         }
         if node.bus.is_none() && modes.contains(&SyncMode::Full) {
-            // From now on, the other ranges run ahead of these.
+            // From now on, the ranges that are streaming will be ahead of the ranges that need a full sync.
             begin_replacing(node, store)?;
         }
         store.set_history(history)?;
@@ -157,7 +160,7 @@ impl<'i> Ingester<'i> {
         })
     }
 
-    /// True if every range's log is streaming and they are mutually consistent.
+    /// True if all ranges are streaming their logs and are consistent with each other.
     pub(super) fn is_fully_synced(&self) -> bool {
         self.has_all_ranges() && !self.store.is_incomplete()
     }
@@ -166,7 +169,7 @@ impl<'i> Ingester<'i> {
         self.ranges.iter().all(|range| matches!(range, RangeState::Log))
     }
 
-    /// Handles a generation boundary on the primary. No write spans one.
+    /// Handles the end of one of the primary's generations. A write never spans two generations.
     pub(super) fn on_generation_end(&mut self) -> Result<(), IngestError> {
         if !self.held.is_empty() {
             return self.abandon_buffered();
@@ -177,7 +180,7 @@ impl<'i> Ingester<'i> {
         Ok(())
     }
 
-    /// Closes the link. The next one applies records as they arrive, like a full sync.
+    /// Closes the link. The next link applies records as they arrive, as during a full sync.
     fn abandon_buffered(&self) -> Result<(), IngestError> {
         begin_replacing(self.node, self.store)?;
         Err(IngestError::Torn)
@@ -215,8 +218,8 @@ impl<'i> Ingester<'i> {
         }
     }
 
-    /// Handles record batches, each tagged with its range. Records are logged before any effect is applied.
-    /// `appended` runs between the two steps and can start a concurrent log sync.
+    /// Handles record batches, each tagged with its range. All records are logged before any of them is
+    /// applied. `appended` runs between the two steps and can start a concurrent log sync.
     pub(super) fn handle_records(
         &mut self,
         runs: &[(usize, &[u8])],
@@ -226,7 +229,7 @@ impl<'i> Ingester<'i> {
             return Err(IngestError::Protocol("records for a range that it never started"));
         }
         let keeps_writes_whole = self.node.bus.is_none() && !self.store.is_incomplete();
-        let depend = || runs.iter().any(|(_, records)| RequiredEnds::default().add(records));
+        let depend = || runs.iter().any(|(_, records)| RequiredOffsets::default().add(records));
         if !keeps_writes_whole || self.held.is_empty() && !depend() {
             return match self.append(runs, LockScope::EachEffect, &appended) {
                 // Nothing was appended, but the batches before the invalid one are fine.
@@ -286,8 +289,8 @@ impl<'i> Ingester<'i> {
             PartitionLocks::several(&node.keyspace, &partitions)
         });
         let applied = self.store.apply(effects, |slot, position, effect| {
-            // If the slot has not arrived yet, or the effect precedes its cut, the slot's entries already
-            // include the effect.
+            // If the slot has not arrived yet, or this write precedes the offset at which the slot was
+            // dumped, the slot's entries already include the write.
             if let RangeState::Full(sync) = &ranges[slot.range()]
                 && sync.cuts[slot.index() % SLOTS_PER_RANGE].is_none_or(|cut| position < cut)
             {
@@ -321,7 +324,7 @@ impl<'i> Ingester<'i> {
         self.check_due_digests(slot.range())
     }
 
-    /// Compares the digests whose cuts the range's log has reached.
+    /// Checks the pending digests whose offsets have been reached by the range's log.
     fn check_due_digests(&mut self, range: usize) -> Result<(), IngestError> {
         if !self.pending.is_empty() {
             let end = self.store.ends()[range];
@@ -357,7 +360,7 @@ impl<'i> Ingester<'i> {
                 sync.came += 1;
                 let other = self.node.keyspace.lock(slot.partition()).take_slot(slot);
                 drop(other);
-                // Incoming globals replace local ones atomically, so users never briefly disappear.
+                // Replace the local global values atomically, so that ACL users do not temporarily disappear.
                 let first = entries::parse_entries(entries).flatten().next();
                 if slot == Global::slot() && !first.is_some_and(globals::is_entry) {
                     self.node.keyspace.globals.clear();

@@ -40,10 +40,10 @@ const BACKOFF_MS_MAX: u64 = 1_000;
 const ACK_MS: u64 = 5;
 /// Maximum ack delay, in milliseconds.
 const ACK_MS_MAX: u64 = 1_000;
-/// A replica assumes it was suspended if an ack is this many milliseconds late, or if it reads nothing for
-/// this long and then finds multiple generations. The primary may have been killed in that time. Its kernel
-/// keeps delivering buffered bytes, but only until it receives a packet, so the replica withholds unrequested
-/// acks for [`ACK_MS_MAX`].
+/// A replica treats itself as having been suspended if an ack is this many milliseconds late, or if it reads
+/// nothing for this long and then receives multiple generations. The primary may have been killed in the
+/// meantime. The primary's kernel keeps delivering buffered bytes, but only until it receives a packet, so
+/// the replica withholds unrequested acks for [`ACK_MS_MAX`].
 const STOPPED_MS: u64 = 100;
 
 /// After an election, the replica drains the old primary's data until the link is idle for this many
@@ -52,7 +52,8 @@ const ARRIVED_MS: u64 = 5;
 /// Maximum drain time, in milliseconds.
 const ARRIVED_MS_MAX: u64 = 200;
 
-/// Bytes to read ahead after a record. Exceeds one write from a primary that is keeping up.
+/// Number of bytes to read ahead after a record. This is larger than a single write from a primary that is
+/// keeping up.
 const AHEAD_BYTES: usize = 4 * READ_BYTES;
 
 /// Maximum number of primary generations awaiting local fsync. Beyond this, the oldest are acknowledged
@@ -140,7 +141,7 @@ pub async fn run(node: Arc<Node>) {
     }
 }
 
-/// Records that a link closed. No error means the role changed.
+/// Records that a link closed. If there is no error, the link closed because the node's role changed.
 fn record_disconnect(node: &Node, source: &PrimaryAddress, error: Option<&ConnectionError>) {
     let mut status = node.replication.link.lock();
     status.state = LinkState::Connect;
@@ -224,8 +225,8 @@ async fn open<'l>(
     Ok((link, intake))
 }
 
-/// Returns true if local data may be replaced even when the primary has less. In a cluster, that requires a
-/// primary elected after the one this node last synced with.
+/// Returns true if local data may be replaced even when the primary is behind this node. In a cluster, the
+/// primary must have been elected after the one that this node last synced with.
 fn can_replace_data(
     node: &Node,
     primary: Option<(NodeId, Epoch)>,
@@ -259,8 +260,8 @@ struct PrimaryLink<'l> {
     /// Primary generations that are applied but not yet on disk, each with the local generation containing
     /// it.
     unsynced: VecDeque<(u64, Generation)>,
-    /// The newest applied but unacknowledged primary generation, and when the oldest such generation was
-    /// applied.
+    /// The newest generation from the primary that has been applied but not acknowledged, and the time at
+    /// which the oldest unacknowledged generation was applied.
     unacknowledged: Option<(u64, Instant)>,
     /// The newest generation that the primary has sent.
     told: u64,
@@ -270,7 +271,7 @@ struct PrimaryLink<'l> {
     quiet_until: Instant,
     /// True if the primary has stopped reading. Frames it already sent may still arrive.
     write_failed: bool,
-    /// The primary generation that a client wants this node to persist.
+    /// The primary's generation that a client is waiting for this node to persist.
     wanted: u64,
     /// The latest primary generation fully persisted locally.
     durable: u64,
@@ -380,8 +381,8 @@ impl PrimaryLink<'_> {
                 }
                 let (before, since) = self.unacknowledged.unwrap_or((0, now));
                 self.unacknowledged = Some((generation.max(before), since));
-                // A repeated generation requests an ack. If a client is waiting for durability, ack just
-                // once, when the generation is on disk.
+                // Receiving the same generation again means that an ack is requested. If a client is waiting
+                // for durability, send only one ack, once the generation is on disk.
                 let asked = generation <= self.told;
                 self.told = self.told.max(generation);
                 if !asked && now.duration_since(since) < Duration::from_millis(ACK_MS_MAX) {
@@ -487,8 +488,8 @@ impl PrimaryLink<'_> {
         Ok(())
     }
 
-    /// Drains the old primary's frames after this node is elected. Its clients may have observed these
-    /// writes.
+    /// Reads the old primary's remaining frames after this node is elected, since clients may already have
+    /// observed those writes.
     async fn drain_input(&mut self, intake: &mut Ingester<'_>) {
         let until = Instant::now() + Duration::from_millis(ARRIVED_MS_MAX);
         while Instant::now() < until {
@@ -517,7 +518,7 @@ impl PrimaryLink<'_> {
     /// empty the incomplete ones.
     async fn acknowledge(&mut self, whole: bool) -> Result<(), ConnectionError> {
         let applied = self.unacknowledged.take().map_or(0, |(generation, _)| generation);
-        // Only the newest known primary may count this copy.
+        // Only send acks to the most recent known primary, so that an older one cannot count this replica.
         if let (Some(bus), Some((primary, term))) = (&self.node.bus, self.primary)
             && !bus.read(|engine| engine.follows(primary, term))
         {

@@ -1,8 +1,8 @@
 //! Reply barriers: the only place that decides when a reply can be sent.
 //!
-//! A reply must remain true despite any later failure. [`ReplyDependencies`] collects what a batch's replies
-//! depend on and derives the [`Barrier`]s: conditions that must hold before they are sent. Waiting can take a
-//! while, so the node's lease is checked last ([`lease`]).
+//! A reply must remain valid even if a failure occurs later. [`ReplyDependencies`] collects the state that a
+//! batch's replies depend on and derives the [`Barrier`]s, which are the conditions that must hold before the
+//! replies are sent. Waiting can take a while, so the node's lease is checked last ([`lease`]).
 
 use persistence::{AppendOutcome, Generation};
 use rustidocs_runtime::task::yield_now;
@@ -13,7 +13,7 @@ use crate::config::validated::AppendFsync;
 use crate::node::Node;
 use crate::slot_migration::wait_departures_replicated;
 
-/// Minimum timeout for copies to confirm, in milliseconds.
+/// Minimum timeout for confirmation from replicas, in milliseconds.
 const COPIES_MS: u64 = 5_000;
 
 const NO_LONGER_PRIMARY: &str = "another node has become the primary";
@@ -94,8 +94,8 @@ impl ReplyDependencies {
     }
 }
 
-/// The lease barrier for a primary with this promotion count. `None` if no other node can currently be
-/// primary.
+/// Returns the lease barrier for a primary with the given promotion count, or `None` if no other node can
+/// currently be the primary.
 pub(super) fn lease(node: &Node, promotions: u64) -> Option<Barrier> {
     let demoted = node.bus.is_some() && !node.replication.is_primary_since(promotions);
     (demoted || !node.view.is_leased()).then_some(Barrier::Lease { promotions })
@@ -108,21 +108,22 @@ pub(super) enum Barrier {
     Log {
         /// The generation that holds the writes.
         generation: Generation,
-        /// True if it must be durable (`appendfsync always`); false if it only needs to be written, due to
-        /// disk backpressure.
+        /// True if the generation must be durable (`appendfsync always`). False if it only needs to be
+        /// written, due to disk backpressure.
         durable: bool,
         /// The node's promotion count when the commands ran.
         promotions: u64,
     },
-    /// More copies must have the data that the replies depend on, and confirm that this node is their primary
-    /// (CLIENT CONSISTENCY).
+    /// Replicas must have the data that the replies depend on, and must confirm that this node is their
+    /// primary (CLIENT CONSISTENCY).
     Copies {
-        /// True for all replicas, false for the electable ones.
+        /// True to wait for all replicas, or false to wait only for those eligible for failover.
         all: bool,
         /// The node's promotion count when the commands ran.
         promotions: u64,
     },
-    /// This node must hear from a majority, since another may be primary by now.
+    /// This node needs confirmation from a majority, since another node may have become primary in the
+    /// meantime.
     Lease {
         /// The node's promotion count when the commands ran.
         promotions: u64,
@@ -130,11 +131,11 @@ pub(super) enum Barrier {
     /// Other nodes must have received this node's subscriptions. A SUBSCRIBE reply guarantees delivery of
     /// every message published afterward on any node.
     Subscriptions {
-        /// The subscription version they must have.
+        /// The subscription version that the other nodes must have received.
         version: u64,
     },
-    /// A slot migration change must be on disk and known to the shard's other copies, which may have to
-    /// redirect clients to an exported key or serve an imported one.
+    /// A change to a slot migration must be persisted and sent to the shard's replicas, which may later have
+    /// to redirect clients for an exported key or serve an imported key.
     MoveKnown {
         /// The `nodes.conf` revision containing the change.
         text: u64,
@@ -170,7 +171,7 @@ impl Barrier {
     }
 }
 
-/// Waits for slot migration changes to reach the disk, then the shard's other copies. `timeout` applies to
+/// Waits for slot migration changes to reach the disk and then the shard's replicas. `timeout` applies to
 /// each stage.
 async fn wait_move_replicated(node: &Node, text: u64, timeout: Duration) -> Result<(), String> {
     let Some(bus) = &node.bus else { return Ok(()) };
@@ -188,8 +189,8 @@ async fn wait_logged(node: &Node, generation: Generation, durable: bool) -> Resu
     logged.map_err(|error| error.to_string())
 }
 
-/// Waits for a majority to promise not to elect another node. Fails if one was already elected, in which case
-/// writes may be lost.
+/// Waits until a majority has agreed not to elect another primary. Fails if another primary has already been
+/// elected, in which case writes may be lost.
 async fn wait_for_lease(node: &Node, promotions: u64) -> Result<(), String> {
     let mut changes = node.view.changes();
     let leased = async {
@@ -208,13 +209,13 @@ async fn wait_for_lease(node: &Node, promotions: u64) -> Result<(), String> {
         .unwrap_or_else(|_| Err("no response from a majority".to_owned()))
 }
 
-/// Waits until other copies have persisted this node's current data and acknowledged it as their primary.
-/// Covers all electable copies, or every replica if `all` is set.
+/// Waits until replicas have persisted this node's current data and acknowledged this node as their primary.
+/// Waits for the replicas eligible for failover, or for every replica if `all` is set.
 async fn wait_for_copies(node: &Node, all: bool, promotions: u64) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
     let feeds = &node.replication.feeds;
-    // This generation is still unwritten, so an ack proves the copy currently follows this node. Using the
-    // next one would cost another fsync.
+    // This generation has not been written yet, so an ack for it shows that the replica still follows this
+    // node. Using the next generation would cost another fsync.
     let generation = store.generation();
     // Let other connections run first, so they all share one fsync.
     yield_now().await;
@@ -222,7 +223,8 @@ async fn wait_for_copies(node: &Node, all: bool, promotions: u64) -> Result<(), 
         feeds.request_durable(generation);
         store.request_sync(generation);
         feeds.wait_saved(generation).await;
-        // The copies received it from the local log or concurrently, so it is usually on disk by now.
+        // The replicas received this generation during or after the local log write, so it is usually on the
+        // local disk by now.
         store.wait_durable(generation).await.map_err(|error| error.to_string())?;
         let replicas = || match &node.bus {
             None => feeds.all().len(),

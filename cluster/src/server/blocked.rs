@@ -15,28 +15,29 @@ use crate::slot_migration::import::Offer;
 pub type DeferredReply = Pin<Box<dyn Future<Output = Vec<u8>> + Send>>;
 
 /// The event a blocked client is waiting for.
-pub enum BlockedOn {
-    /// A key (BLPOP, XREAD BLOCK).
+pub enum BlockReason {
+    /// Waiting for a key (BLPOP, XREAD BLOCK).
     Keys(KeyWait),
-    /// The reply (WAITAOF, SAVE, DEBUG SLEEP).
+    /// Waiting for a deferred reply (WAITAOF, SAVE, DEBUG SLEEP).
     Reply(DeferredReply),
-    /// Disconnection: the connection is now a replication link.
+    /// The connection has become a replication link and stays blocked until it closes.
     ReplicaLink(Box<ReplicaState>),
-    /// Another node's reply on a dedicated connection.
+    /// Waiting for another node to reply on a dedicated connection.
     Dedicated(Box<DedicatedRequest>),
-    /// The end of CLIENT PAUSE, after which the request runs.
+    /// Waiting for CLIENT PAUSE to end. The request runs afterward.
     ClientPause(Instant),
-    /// The end of another client's slow script, or this deadline, after which the request runs.
+    /// Waiting until another client's slow script finishes or the deadline passes. The request runs
+    /// afterward.
     SlowScript(Instant),
-    /// A dedicated thread for rerunning a slow script.
+    /// Waiting for a slow script to be rerun on a dedicated thread.
     OwnThread(SlowScriptGuard),
-    /// The end of a slot transfer, or this deadline, after which the request runs.
+    /// Waiting until a slot transfer finishes or the deadline passes. The request runs afterward.
     SlotTransfer(Slot, Instant),
-    /// Disconnection: another node is using the connection to send slots.
+    /// Another node is sending slots over the connection, which stays blocked until it closes.
     SlotImport(Box<Offer>),
 }
 
-impl BlockedOn {
+impl BlockReason {
     /// Returns true if the request stays buffered and runs after the event.
     pub(super) fn retries_request(&self) -> bool {
         matches!(

@@ -29,7 +29,7 @@ use self::held_replies::HeldReplies;
 use self::socket::Socket;
 use super::access;
 use super::barrier::Barrier;
-use super::blocked::BlockedOn;
+use super::blocked::BlockReason;
 use super::dispatch::{BatchOutcome, DispatchResult, RequestBatch};
 use super::scratch::{READ_BYTES, SCRATCH, Scratch};
 use super::session::Session;
@@ -37,7 +37,7 @@ use crate::node::stats::Counter;
 use crate::node::{Node, busy_poll};
 use crate::pubsub::outbox::OutboxPoll;
 
-/// Bytes of push messages sent per write.
+/// Number of bytes of push messages to send per write.
 const PUSHED_BYTES: usize = 64 * 1024;
 
 /// Maximum size of replies deferred until other ready connections are read, in bytes.
@@ -62,13 +62,13 @@ struct Suspension {
     /// Local replies, if remote replies must be interleaved with them.
     own: Vec<u8>,
     /// The event the last request is blocked on.
-    blocked_on: Option<BlockedOn>,
+    blocked_on: Option<BlockReason>,
     /// True if requests or unsent replies remain, but other connections should run first.
     yields: bool,
 }
 
 impl Suspension {
-    /// Suspends on a single barrier.
+    /// Creates a suspension that waits for a single barrier.
     fn on_barrier(barrier: Barrier) -> Suspension {
         let outcome = BatchOutcome { barriers: vec![barrier], ..BatchOutcome::default() };
         Suspension { outcome, own: Vec::new(), blocked_on: None, yields: false }
@@ -109,7 +109,7 @@ fn new_session(node: &Node, peer: SocketAddr, local: SocketAddr, encrypted: bool
     Session::new(client, access::is_passwordless(node))
 }
 
-/// Serves an in-process client until it drops its end.
+/// Serves an in-process client until it closes its end of the stream.
 pub(super) async fn serve_local(node: Arc<Node>, stream: DuplexStream, session: Session) {
     Connection::new(node, Socket::Local(stream), session).run().await;
 }
@@ -159,7 +159,7 @@ struct Connection {
     held_back: bool,
     /// Set while `output` is held back until its writes are sent to the replicas.
     unsent: Option<HeldReplies>,
-    /// When pending output exceeded the soft limit.
+    /// The time at which pending output exceeded the soft limit.
     over_since: Option<Instant>,
 }
 
@@ -333,7 +333,8 @@ impl Connection {
         // This lets CONFIG SET apply to clients that stay connected for months.
         self.session.consistency = self.session.asked_consistency.unwrap_or(batch.config.consistency);
         if self.session.tracking.is_some() {
-            // A reply then guarantees the client has every push that preceded its request.
+            // This guarantees that a client receives all push messages queued before a request ahead of that
+            // request's reply.
             self.session.client.outbox.take().iter().for_each(|push| scratch.output.extend_from_slice(push));
         }
         let (mut consumed, mut yields) = (0, false);
@@ -385,7 +386,8 @@ impl Connection {
         (consumed, Suspension { outcome, own: Vec::new(), blocked_on, yields })
     }
 
-    /// Sends replies immediately unless others are queued ahead. Buffers whatever the socket does not accept.
+    /// Sends replies immediately unless earlier replies are still queued. Buffers any data that the socket
+    /// does not accept.
     fn send_replies(&mut self, cx: &mut Context<'_>, replies: &[u8]) -> Result<(), CloseReason> {
         let mut rest = replies;
         if self.output.is_empty() {
@@ -404,8 +406,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Sends pending replies and push messages. The outbox drains only as fast as the client reads, so its
-    /// limit bounds them.
+    /// Sends pending replies and push messages. The outbox is drained only as fast as the client reads, so
+    /// the outbox limit caps the amount of pending messages.
     fn poll_pushes(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         loop {
             let flushed = self.poll_flush(cx)?;

@@ -11,7 +11,7 @@ use shared::resp::{Protocol, inline};
 
 use super::access;
 use super::barrier::{Barrier, ReplyDependencies};
-use super::blocked::BlockedOn;
+use super::blocked::BlockReason;
 use super::command::cluster::endpoint;
 use super::command::connection::client::redirect_to_primary;
 use super::command::{Handler, ResolvedCommand, SessionContext, table, transaction};
@@ -33,15 +33,15 @@ use crate::node::Node;
 use crate::proxy::batch::ForwardBatch;
 use crate::proxy::forwarded_session;
 
-/// Maximum request bytes quoted in an error message.
+/// Maximum number of request bytes quoted in an error message.
 const QUOTED_BYTES_MAX: usize = 128;
 
 /// The result of processing the next request in the input.
 pub(super) enum DispatchResult {
-    /// Executed a request of this length.
+    /// A request was executed. `bytes` is its length.
     Ran { bytes: usize },
-    /// Executed a request of this length, which blocked.
-    Blocked { bytes: usize, on: BlockedOn },
+    /// A request was executed and is now blocked. `bytes` is its length.
+    Blocked { bytes: usize, on: BlockReason },
     /// No complete request. Retry decoding once the input has this many bytes.
     Incomplete { needed: usize },
     /// Close the connection after sending its replies.
@@ -53,7 +53,7 @@ pub(super) enum DispatchResult {
 /// The result of one request.
 pub(super) enum RequestOutcome {
     Done,
-    Blocked(BlockedOn),
+    Blocked(BlockReason),
     Close,
     /// Not executed. Retried once the forwarded requests complete.
     Later,
@@ -115,7 +115,8 @@ impl<'b> RequestBatch<'b> {
         }
     }
 
-    /// Finishes the batch: records command stats and returns what its replies must wait for.
+    /// Finishes the batch: records command statistics and returns the conditions that must be met before the
+    /// replies are sent.
     pub(super) fn end(mut self, session: &mut Session) -> BatchOutcome {
         self.timing.flush(&self.node.stats);
         session.client.traffic.record_commands(self.commands);
@@ -194,7 +195,7 @@ impl<'b> RequestBatch<'b> {
         let asked = session.flags.asking;
         let mut reply = Reply::new(output, session.protocol);
         let allowed = match self.blocked_by_script_until(&args, session) {
-            Ok(Some(until)) => return RequestOutcome::Blocked(BlockedOn::SlowScript(until)),
+            Ok(Some(until)) => return RequestOutcome::Blocked(BlockReason::SlowScript(until)),
             Ok(None) => self.admit(&args, session, effects),
             Err(busy) => Err(busy),
         };
@@ -204,7 +205,7 @@ impl<'b> RequestBatch<'b> {
                 Ok(ran) => Ok(ran),
                 Err(error) => match self.handover_deadline(&error) {
                     Some(until) if !session.never_blocks() => {
-                        return RequestOutcome::Blocked(BlockedOn::ClientPause(until));
+                        return RequestOutcome::Blocked(BlockReason::ClientPause(until));
                     }
                     _ => Err(self.reject(&args, session, error)),
                 },
@@ -224,7 +225,7 @@ impl<'b> RequestBatch<'b> {
             }
             Ok((found, route)) => match self.paused_until(found, &args, session) {
                 Some(_) if session.never_blocks() => Err(forwarded_session::WOULD_WAIT),
-                Some(until) => return RequestOutcome::Blocked(BlockedOn::ClientPause(until)),
+                Some(until) => return RequestOutcome::Blocked(BlockReason::ClientPause(until)),
                 None => match self.execute(found, &route, args, session, effects, &mut reply) {
                     Err(error) => self.forward(&args, error, session, effects, &mut reply),
                     ran => ran,
@@ -236,7 +237,7 @@ impl<'b> RequestBatch<'b> {
             && let Some(until) = session.transfer_deadline()
         {
             reply.discard();
-            return RequestOutcome::Blocked(BlockedOn::SlotTransfer(slot, until));
+            return RequestOutcome::Blocked(BlockReason::SlotTransfer(slot, until));
         }
         session.waiting_since = None;
         let result = match result {
@@ -256,7 +257,7 @@ impl<'b> RequestBatch<'b> {
             session.flags.asking = false;
         }
         if let Some(tracking) = &mut session.tracking {
-            // So is CLIENT CACHING.
+            // CLIENT CACHING is also valid for only one command or one transaction.
             tracking.caching &= session.transaction.is_some() || args.is(0, "client");
         }
         // Use the current state, so CLIENT REPLY ON gets a reply regardless of the previous mode.
@@ -274,8 +275,8 @@ impl<'b> RequestBatch<'b> {
         ran
     }
 
-    /// Adapts an error for the client: redirects use the port for its connection type and the target's
-    /// preferred endpoint.
+    /// Adapts an error for the client. Redirects are rewritten to use the target's preferred endpoint and the
+    /// port that matches the client's connection type.
     fn adapt_error(&self, error: CommandError, session: &Session) -> CommandError {
         if !matches!(error, CommandError::Moved(..) | CommandError::Ask(..)) {
             return error;
@@ -316,7 +317,7 @@ impl<'b> RequestBatch<'b> {
                         commit::dequeue(&self.node.keyspace, &wait);
                         Err(forwarded_session::WOULD_WAIT)
                     }
-                    Ok(CommandOutcome::Blocked(wait)) => Ok(RequestOutcome::Blocked(BlockedOn::Keys(wait))),
+                    Ok(CommandOutcome::Blocked(wait)) => Ok(RequestOutcome::Blocked(BlockReason::Keys(wait))),
                     Err(error) => Err(error),
                 }
             }
@@ -434,8 +435,8 @@ impl<'b> RequestBatch<'b> {
         )
     }
 
-    /// Returns the wait deadline for a request rejected only because this primary is handing over. It then
-    /// goes to the new primary.
+    /// Returns how long a request may wait, as a deadline, if it was rejected only because this primary is
+    /// handing over its role. After the handover, the request goes to the new primary.
     #[cold]
     fn handover_deadline(&self, error: &CommandError) -> Option<Instant> {
         let paused = self.node.clients.current_pause()?;
@@ -533,8 +534,8 @@ fn protocol_error(output: &mut Vec<u8>, error: &shared::resp::ProtocolError) -> 
     DispatchResult::Close
 }
 
-/// True if this is a line from an HTTP request. A web page can make a browser send one to a local node, with
-/// lines that would run as commands. Redis also disconnects on these two words.
+/// True if this is a line from an HTTP request. A web page can make a browser send an HTTP request to a local
+/// node, and its lines would be executed as commands. Redis disconnects on the same two keywords.
 fn is_http(args: &Args<'_>) -> bool {
     let is_http = args.is(0, "post") || args.is(0, "host:");
     if is_http {

@@ -8,7 +8,7 @@ use shared::resp::{Protocol, write};
 use shared::slot::Slot;
 
 use super::access;
-use super::blocked::BlockedOn;
+use super::blocked::BlockReason;
 use super::command::{Handler, ResolvedCommand, table};
 use super::dispatch::{RequestBatch, RequestOutcome};
 use super::scripting::eval;
@@ -26,8 +26,8 @@ use crate::proxy::pool::RequestOrigin;
 use crate::proxy::split::{SlotRequest, Split};
 
 impl RequestBatch<'_> {
-    /// True if this client's requests are forwarded. Tracking clients get MOVED, since this node cannot see
-    /// changes to remote keys.
+    /// True if this client's requests are forwarded. Clients that use CLIENT TRACKING receive MOVED instead,
+    /// since this node cannot detect changes to remote keys.
     #[inline]
     pub(super) fn should_forward(&self, session: &Session) -> bool {
         (self.config.cluster_proxy || session.always_forwards)
@@ -35,8 +35,8 @@ impl RequestBatch<'_> {
             && session.tracking.is_none()
     }
 
-    /// True if a request must wait for forwarded ones to complete, because it may access client state or need
-    /// a dedicated connection.
+    /// True if a request must wait for earlier forwarded requests to complete, because it may access client
+    /// state or need a dedicated connection.
     pub(super) fn must_wait(&self, args: &Args<'_>) -> bool {
         let (Some(forwarded), Some(found)) = (&self.forwarded, table::find(args.at(0))) else { return false };
         let alone = found.spec.has(flag::BLOCKING) || !is_key_command(found);
@@ -55,7 +55,7 @@ impl RequestBatch<'_> {
     /// Forwards a request that was rejected because its slot is on another node.
     ///
     /// # Errors
-    /// The original error, if it has a different cause or the request cannot be forwarded.
+    /// Returns the original error if the request was rejected for another reason or cannot be forwarded.
     #[inline(never)]
     pub(super) fn forward(
         &mut self,
@@ -97,7 +97,7 @@ impl RequestBatch<'_> {
         }
         access::check_forwarded(session, spec)?;
         if let Some(until) = self.paused_until(found, args, session) {
-            return Ok(RequestOutcome::Blocked(BlockedOn::ClientPause(until)));
+            return Ok(RequestOutcome::Blocked(BlockReason::ClientPause(until)));
         }
         match found.handler {
             Handler::Session(_) if spec.name == "watch" && !crosses => self.watch(slot, args, session, reply),
@@ -156,7 +156,7 @@ impl RequestBatch<'_> {
             client: Arc::clone(&session.client),
             kind,
         };
-        RequestOutcome::Blocked(BlockedOn::Dedicated(Box::new(request)))
+        RequestOutcome::Blocked(BlockReason::Dedicated(Box::new(request)))
     }
 
     fn record_forwarded(&self, found: ResolvedCommand, session: &Session) {
@@ -194,7 +194,7 @@ impl RequestBatch<'_> {
         Ok(RequestOutcome::Done)
     }
 
-    /// Runs one slot's part if the slot is local, and returns its reply.
+    /// Runs the part of a split command for one slot, if that slot is local, and returns the reply.
     fn run_local_part(
         &mut self,
         found: ResolvedCommand,
@@ -213,7 +213,7 @@ impl RequestBatch<'_> {
             Err(error) => Err(error),
         };
         match result {
-            Ok(RequestOutcome::Blocked(BlockedOn::Keys(wait))) => {
+            Ok(RequestOutcome::Blocked(BlockReason::Keys(wait))) => {
                 // The slot just started migrating.
                 commit::dequeue(&self.node.keyspace, &wait);
                 return None;
@@ -271,7 +271,7 @@ impl RequestBatch<'_> {
             return Err(CommandError::CrossSlot);
         }
         if !session.watch.keys.is_empty() {
-            // The slot has since left this node. EXEC will abort.
+            // The slot has moved to another node in the meantime, so EXEC will abort.
             reply.ok();
             return Ok(RequestOutcome::Done);
         }
@@ -320,7 +320,7 @@ impl RequestBatch<'_> {
         if args.from(1).any(|key| Slot::for_key(key) != watch.slot) {
             return Err(CommandError::CrossSlot);
         }
-        // The slot has since moved here. EXEC will abort.
+        // The slot has moved to this node in the meantime, so EXEC will abort.
         watch.invalidate();
         reply.ok();
         Ok(Some(RequestOutcome::Done))
@@ -356,7 +356,7 @@ impl RequestBatch<'_> {
             }
         };
         if slot.is_some() && self.watched {
-            // The transaction can run here, or the watched keys have left this node.
+            // Either the transaction can run locally, or the watched keys have moved to another node.
             return Ok(None);
         }
         let Some(transaction) = session.transaction.take() else { return Ok(None) };
@@ -369,7 +369,8 @@ impl RequestBatch<'_> {
                 found.spec.name
             )));
         }
-        // The owner does not know the user, so reject the whole transaction if a permission was revoked.
+        // The slot owner cannot check this user's permissions, so reject the whole transaction here if a
+        // permission was revoked.
         let allowed = transaction.queue.iter().try_for_each(|(found, request)| {
             access::check_forwarded(session, found.spec)?;
             access::check(self.node, session, *found, &request.args(), access::Context::Multi)
@@ -446,7 +447,7 @@ fn encode_request(args: &Args<'_>) -> Vec<u8> {
 
 /// True if a command may block on keys.
 fn may_block(spec: &CommandSpec, args: &Args<'_>) -> bool {
-    // A key or group with this name merely wastes a connection.
+    // A key or group named "block" is a false positive, but that only wastes a connection.
     let blocks = || args.from(1).any(|word| word.eq_ignore_ascii_case(b"block"));
     spec.has(flag::BLOCKING) && (!spec.name.starts_with("xread") || blocks())
 }

@@ -11,14 +11,15 @@ use shared::limits::{PARTITIONS, TLS_FILES_LOOK_MS};
 use super::{access, invalidation, tracking};
 use crate::command::pending_effects::PendingEffects;
 use crate::commit;
-use crate::config::validated::EvictBy;
+use crate::config::validated::EvictionCriterion;
 use crate::node::Node;
 use crate::node::stats::Counter;
 
 /// Per-worker key expiry interval, in milliseconds. Matches Redis with `hz` 10.
 const EXPIRE_EVERY_MS: u64 = 100;
 
-/// Expired keys removed per lock acquisition. Takes a few dozen microseconds.
+/// Maximum number of expired keys removed per lock acquisition. Removing this many takes a few dozen
+/// microseconds.
 const EXPIRE_KEYS_MAX: usize = 256;
 
 /// Interval between checks for user changes, in milliseconds.
@@ -29,7 +30,7 @@ const IDLE_EVERY_MS: u64 = 1_000;
 
 /// Starts the housekeeping tasks.
 pub fn start(node: &Arc<Node>) {
-    let sieve = node.config().maxmemory_policy.by == EvictBy::Sieve;
+    let sieve = node.config().maxmemory_policy.by == EvictionCriterion::Sieve;
     for index in (0..PARTITIONS).filter(|_| sieve) {
         node.keyspace.use_sieve(index, true);
     }
@@ -42,7 +43,8 @@ pub fn start(node: &Arc<Node>) {
     node.workers.spawn_on(0, invalidation::run(Arc::clone(node)));
 }
 
-/// Disconnects clients whose user or channels were revoked. Replicas receive such changes through the log.
+/// Disconnects clients whose user or channel permissions were revoked. Replicas receive ACL changes through
+/// the log.
 async fn disconnect_revoked(node: Arc<Node>) {
     let mut seen = node.users.version(&node.keyspace.globals);
     loop {
@@ -83,11 +85,11 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     let mut effects = PendingEffects::default();
     loop {
         time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
-        // A slow script must not see keys disappear, and may hold locks.
+        // Keys must not disappear while a slow script is running, and the script may be holding locks.
         node.scripts.wait_idle().await;
         node.keyspace.update_size();
         let (config, mut busy) = (node.config(), Duration::ZERO);
-        let sieve = config.maxmemory_policy.by == EvictBy::Sieve;
+        let sieve = config.maxmemory_policy.by == EvictionCriterion::Sieve;
         let had_sieve = std::mem::replace(&mut has_sieve, sieve);
         for index in (worker..PARTITIONS).step_by(node.workers.len()) {
             if sieve != had_sieve && node.keyspace.use_sieve(index, sieve) {

@@ -1,8 +1,8 @@
 //! Runs invalidations one at a time, deleting keys that match a pattern across the cluster.
 //!
 //! The scan iterates over slots, not nodes. Each step is a DELMATCH forwarded to the slot's current owner, so
-//! no key escapes by moving to a node that was already scanned. Steps run at QUORUM, so a failover cannot
-//! resurrect a key. Repeating a step is harmless, so any with an uncertain result is retried.
+//! a key is not missed if it moves to a node that was already scanned. Steps run at QUORUM, so a failover
+//! cannot bring a deleted key back. Steps are idempotent, so any step with an unknown result is retried.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -25,9 +25,9 @@ const STALL_MAX: Duration = Duration::from_millis(INVALIDATION_STALL_MS_MAX);
 /// The initial and final DELMATCH cursor for a slot.
 const ENDS: &[u8] = b"0";
 
-/// An unfinished slot.
+/// A slot that has not been fully scanned yet.
 struct PendingSlot {
-    /// A key in the slot, used to route its steps.
+    /// A key that hashes to the slot, used to route the DELMATCH commands.
     key: [u8; 2],
     cursor: Vec<u8>,
 }
@@ -76,7 +76,8 @@ async fn walk(node: &Arc<Node>, invalidation: &Invalidation) -> InvalidationStat
     InvalidationState::Done
 }
 
-/// Returns every slot in order. CRC16 is a bijection on two-byte keys, so each slot has four.
+/// Returns every slot in order. CRC16 is a bijection on two-byte keys, so exactly four of these keys map to
+/// each slot.
 fn all_slots() -> VecDeque<PendingSlot> {
     let mut keys = vec![[0; 2]; SLOTS];
     for key in (0..=u16::MAX).map(u16::to_be_bytes) {
@@ -85,12 +86,12 @@ fn all_slots() -> VecDeque<PendingSlot> {
     keys.into_iter().map(|key| PendingSlot { key, cursor: ENDS.to_vec() }).collect()
 }
 
-/// One step for each of the first few pending slots.
+/// A round of the scan, which runs one step for each of the first few pending slots.
 struct Round<'r> {
     invalidation: &'r Invalidation,
     open: &'r mut VecDeque<PendingSlot>,
     has_advanced: bool,
-    /// A step's transient error.
+    /// A transient error returned by one of the steps.
     error: Option<CallError>,
 }
 

@@ -1,7 +1,7 @@
 //! An in-process client for HTTP requests and invalidations.
 //!
-//! It sends RESP to a regular connection over an in-memory stream, so routing, forwarding, `maxmemory`,
-//! pauses and reply barriers apply as for any client.
+//! The client sends RESP to a regular connection over an in-memory stream, so routing, forwarding,
+//! `maxmemory`, pauses and reply barriers apply as they do for any other client.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

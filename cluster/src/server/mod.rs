@@ -1,4 +1,4 @@
-//! Connections: from the socket to the command table and back.
+//! Connection handling: reading requests, dispatching commands and sending replies.
 //!
 //! # Layout
 //!

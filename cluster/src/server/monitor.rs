@@ -10,7 +10,7 @@ use crate::node::{Node, redaction};
 pub enum Caller {
     /// The session's client, including inside a transaction.
     Client,
-    /// A script run by that client.
+    /// A script run by the session's client.
     Script,
 }
 
@@ -40,8 +40,8 @@ pub fn feed(node: &Node, session: &Session, found: ResolvedCommand, args: &Args<
     }
 }
 
-/// True if a command is reported after it runs: EXEC follows its commands, SELECT shows its new database, and
-/// a monitor does not see its own RESET.
+/// True if a command is reported after it runs. This makes EXEC appear after its queued commands, shows
+/// SELECT with the new database, and keeps a monitor from receiving its own RESET.
 pub(super) fn is_reported_after_run(found: ResolvedCommand) -> bool {
     matches!(found.spec.name, "exec" | "select" | "reset")
 }

@@ -1,9 +1,10 @@
 //! Prefetches memory for upcoming requests in a pipeline.
 //!
-//! With a million keys, a lookup stalls on memory twice: for the table's cache line and for the entry. A
-//! pipelining client has already sent its next requests, so these stalls can overlap. We prefetch the lines
-//! for a group of requests, then the entries they point to, then run the requests. A node with few keys has
-//! them in the CPU cache and skips this. See `docs/internals/benchmarks.md`, pipeline 16 and 64.
+//! With a million keys, a lookup stalls on memory twice: once for the table's cache line and once for the
+//! entry. A pipelining client has already sent its next requests, so these stalls can overlap. We prefetch
+//! the cache lines for a group of requests, then the entries they point to, and then run the requests.
+//! Prefetching is skipped if there are so few keys that they fit in the CPU cache. See
+//! `docs/internals/benchmarks.md`, pipeline depths 16 and 64.
 
 use std::ops::Range;
 
@@ -14,7 +15,8 @@ use super::command::table;
 use crate::command::Args;
 use crate::keyspace::Keyspace;
 
-/// Requests per group. Each one's prefetched memory (three cache lines) must still be cached when it runs.
+/// Number of requests per group. The memory prefetched for a request (three cache lines) must still be in the
+/// cache when the request runs.
 const GROUP: usize = 16;
 
 /// Longer requests are not prefetched, since parsing them costs more than the stall.

@@ -1,5 +1,5 @@
-//! Per-worker buffers shared among connections. Idle connections hold none, and a busy worker's stay in the
-//! CPU cache.
+//! Per-worker buffers shared among connections. Idle connections hold no buffers, and a busy worker's buffers
+//! stay in the CPU cache.
 
 use std::cell::RefCell;
 use std::ops::Range;

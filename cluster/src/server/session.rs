@@ -52,9 +52,10 @@ pub struct Session {
     pub watch: Watch,
     /// The generation containing the last write, for WAITAOF.
     pub generation: Option<Generation>,
-    /// The node's promotion count at that time. If it has increased, those writes may be lost.
+    /// The node's promotion count at the time of the last write. If the count has since increased, the
+    /// session's writes may have been lost.
     pub promotions: u64,
-    /// CLIENT REPLY.
+    /// The mode set by CLIENT REPLY.
     pub replies: ReplyMode,
     /// ASKING (valid for the next command) and READONLY.
     pub flags: ClientFlags,
@@ -72,7 +73,7 @@ pub struct Session {
     pub always_forwards: bool,
     /// Writes made on other nodes, which WAIT and WAITAOF query.
     pub written: ForwardedWrites,
-    /// Maximum requests per forwarded batch.
+    /// Maximum number of requests per forwarded batch.
     pub forwarded_together_max: usize,
     /// The current database, set by [`Session::select`].
     pub database: Database,
@@ -102,7 +103,7 @@ pub enum ReplyMode {
 /// REPLCONF options for the next SYNC.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SnapshotOptions {
-    /// True if the client wants a snapshot without subsequent writes.
+    /// True if the client requested only a snapshot, without the subsequent stream of writes.
     pub rdb_only: bool,
     /// True if the snapshot should contain functions but no keys.
     pub functions_only: bool,
@@ -117,14 +118,14 @@ pub struct Transaction {
     pub bytes: usize,
     /// The database after the last queued SELECT that will succeed.
     pub database: Option<Database>,
-    /// True if a request was rejected, in which case EXEC rejects them all.
+    /// True if a request was rejected while being queued, in which case EXEC aborts the transaction.
     pub failed: bool,
 }
 
 /// The watched keys.
 #[derive(Default)]
 pub struct Watch {
-    /// Set when any of them changes.
+    /// Set when any watched key changes.
     pub flag: WatchFlag,
     /// The stored keys.
     pub keys: Vec<Box<[u8]>>,
@@ -221,8 +222,8 @@ impl Session {
         };
     }
 
-    /// True if requests must not block, because another node forwards several clients over this connection
-    /// and retries instead.
+    /// True if requests must not block because another node shares this connection among several clients.
+    /// That node retries the requests instead.
     pub fn never_blocks(&self) -> bool {
         self.forwarded.as_ref().is_some_and(|forwarded| forwarded.is_shared())
     }

@@ -1,10 +1,11 @@
 //! Command timing, for INFO commandstats, the latency histograms, the latency monitor and the command logs.
 //!
-//! Two clock reads would add 10% to a short command, so inherently fast commands (FAST and QUICK flags) are
-//! timed together in runs of the same command. Long requests and unpipelined requests can still be slow, so
-//! they are timed individually, as is everything if the slow log threshold is under a millisecond. What
-//! remains is short requests in the middle of a pipeline of one command. These are counted but never appear
-//! in the slow log, and histograms record each at its run's mean duration.
+//! Two clock reads would add 10% to the cost of a short command, so consecutive calls to an inherently fast
+//! command (FAST and QUICK flags) are timed as a group. Long requests and unpipelined requests can still be
+//! slow, so they are timed individually. All requests are timed individually if the slow log threshold is
+//! under a millisecond. Grouping therefore only affects short requests in the middle of a pipeline that
+//! repeats one command. These requests are counted but never appear in the slow log, and histograms record
+//! the group's mean duration for each of them.
 
 use std::time::Duration;
 
@@ -27,9 +28,9 @@ const PRECISE_US: u64 = 1_000;
 /// Timing state for one batch.
 pub(super) struct CommandTiming {
     since: Instant,
-    /// The last command's row.
+    /// The statistics row of the last command.
     row: Option<usize>,
-    /// Its call count since `since`.
+    /// Number of calls to the last command after the time in `since`.
     calls: u64,
     /// True if every command is timed individually.
     precise: bool,
@@ -86,7 +87,7 @@ impl CommandTiming {
         log_command(node, config, &session.client, (found, args), alone.then_some(took), reply_bytes);
     }
 
-    /// Ends and records the current run. Returns its duration.
+    /// Ends the current group of calls, records it and returns its duration.
     pub(super) fn flush(&mut self, stats: &Stats) -> Duration {
         let Some(row) = self.row.filter(|_| self.calls > 0) else { return Duration::ZERO };
         let now = Instant::now();

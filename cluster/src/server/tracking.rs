@@ -1,8 +1,9 @@
 //! CLIENT TRACKING: pushes `invalidate` to a client when a key it may have cached changes.
 //!
-//! Two ordering guarantees keep caches safe. A push never overtakes the reply it invalidates, because
-//! connections only take pushes between batches. A reply never overtakes an earlier push, because each batch
-//! sends pushes first. With REDIRECT, messages use another connection, so neither guarantee holds.
+//! Two ordering guarantees keep client caches correct. An invalidation is never sent before the reply that it
+//! invalidates, because connections only dequeue push messages between batches. A reply is never sent before
+//! an earlier invalidation, because each batch sends push messages first. With REDIRECT, messages use another
+//! connection, so neither guarantee holds.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -26,13 +27,13 @@ const CHANNEL: &[u8] = b"__redis__:invalidate";
 /// Selects the keys a client is notified about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrackingMode {
-    /// Keys it reads.
+    /// All keys that the client reads.
     Reads,
-    /// Keys it reads after CLIENT CACHING YES.
+    /// Keys that the client reads after CLIENT CACHING YES.
     OptIn,
-    /// Keys it reads, except after CLIENT CACHING NO.
+    /// Keys that the client reads, except after CLIENT CACHING NO.
     OptOut,
-    /// All keys matching one of its prefixes.
+    /// All keys that match one of the client's prefixes.
     Broadcast,
 }
 
@@ -49,9 +50,9 @@ pub struct Tracking {
 pub(super) struct InvalidationSender {
     node: Arc<Node>,
     client: Arc<ClientInfo>,
-    /// NOLOOP.
+    /// True if the client is not notified of its own changes (NOLOOP).
     pub(super) ignores_own: AtomicBool,
-    /// BCAST prefixes. None is a prefix of another, except the empty one.
+    /// The BCAST prefixes. They never overlap, except for the empty prefix.
     pub(super) prefixes: RwLock<BTreeSet<Vec<u8>>>,
 }
 

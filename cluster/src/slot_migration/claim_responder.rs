@@ -37,9 +37,9 @@ pub async fn run_claim_responder(node: Arc<Node>) {
     }
 }
 
-/// Responds to claim requests. Denies a claim if the slot still has local keys. Otherwise grants it once this
-/// node and all electable copies have persisted that it is empty. If that cannot be confirmed, sends nothing
-/// and the other node retries.
+/// Responds to slot claim requests. A claim is denied if the slot still has local keys. Otherwise it is
+/// granted once this node and all replicas eligible for failover have durably recorded that the slot is
+/// empty. If that cannot be confirmed, no response is sent and the other node retries.
 async fn respond_to_claims(node: &Node, bus: &Bus) {
     let asked = node.slot_migrations.claim_requests.take(&node.keyspace);
     if asked.is_empty() {
@@ -67,7 +67,7 @@ async fn respond_to_claims(node: &Node, bus: &Bus) {
     if yes.is_empty() {
         return;
     }
-    // A key this node reported as gone must not reappear after a crash.
+    // A key that this node reported as removed must not reappear after a crash.
     let timeout = node.config().peer_timeout();
     let (known, saved) = tokio::join!(wait_moves_persisted(node, timeout), wait_saved(node, timeout));
     if let Err(why) = known.and(saved) {

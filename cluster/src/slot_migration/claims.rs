@@ -34,10 +34,10 @@ pub async fn run_claims(node: Arc<Node>) {
     }
 }
 
-/// Completes the claims whose slots were released, after recording the intent on local disk and all electable
-/// copies. Sends requests for the remaining claims and returns them.
+/// Completes the claims whose slots were released, after persisting the pending claims locally and on all
+/// replicas eligible for failover. Sends requests for the remaining claims and returns those claims.
 async fn process_claims(node: &Node, bus: &Bus, mut pending: Vec<PendingClaim>) -> Vec<PendingClaim> {
-    // Longer than the old owner takes to respond.
+    // The timeout must exceed the time that the old owner takes to respond.
     let timeout = 2 * node.config().peer_timeout();
     let known = match bus.execute(|engine, _, _| engine.save_delayed()) {
         Ok(()) => wait_moves_persisted(node, timeout).await,

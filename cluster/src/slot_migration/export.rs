@@ -36,7 +36,7 @@ const WRITE_BYTES: usize = 256 * 1024;
 /// The handover starts once fewer bytes than this are written while the target applies the previous batch.
 const CAUGHT_UP_BYTES: usize = 128 * 1024;
 
-/// Sentinel cut for a slot whose entries have not been sent. Its effects are skipped.
+/// Sentinel offset for a slot whose entries have not been sent yet. Writes to that slot are skipped.
 const NOT_SENT: u64 = u64::MAX;
 
 /// The reason an export failed.
@@ -116,7 +116,7 @@ async fn wait_for_outcome(node: &Node, bus: &Bus, job: &MigrationJob) {
     {}
 }
 
-/// Sends data until the target is close enough for the handover.
+/// Sends data until the target has caught up enough to start the handover.
 async fn prepare<'e>(
     node: &'e Arc<Node>,
     bus: &Bus,
@@ -166,7 +166,7 @@ struct Export<'e> {
     /// This node's promotion count when the migration started.
     promotions: u64,
     follower: LogFollower,
-    /// Per-slot offset from which effects must be sent.
+    /// For each slot, the log offset from which writes must be sent.
     cuts: Vec<u64>,
     /// Frames not yet written to the socket.
     output: Vec<u8>,

@@ -17,21 +17,22 @@ pub enum SourceFrame<'a> {
     Slot {
         /// The slot.
         slot: Slot,
-        /// True for the slot's first chunk. Any data the target already has there is from an earlier attempt.
+        /// True for the slot's first chunk. Any data that the target already has in the slot is left over
+        /// from an earlier attempt.
         first: bool,
         /// The entries in base file format, each with a four-byte length prefix.
         entries: &'a [u8],
     },
-    /// An effect on a slot whose entries were sent.
+    /// A write to a slot whose entries have already been sent.
     Effect {
         /// The slot.
         slot: Slot,
-        /// The effect: one or more requests.
+        /// The write, encoded as one or more requests.
         effect: &'a [u8],
     },
-    /// Requests an [`TargetFrame::Ack`] for everything sent so far.
+    /// Requests a [`TargetFrame::Ack`] for everything sent so far.
     Sync {
-        /// True if all electable copies must have persisted it.
+        /// True if all nodes eligible for failover must persist the data before it is acknowledged.
         durable: bool,
     },
     /// Transfers the slots to the target. The source no longer serves or claims them.
@@ -48,7 +49,7 @@ pub enum TargetFrame {
     Ack,
     /// The target now owns the slots.
     Taken {
-        /// The config epoch of its claim.
+        /// The config epoch in which the target claims the slots.
         epoch: Epoch,
     },
     /// The target rejects the slots or aborts the migration.

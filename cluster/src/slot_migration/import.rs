@@ -29,7 +29,7 @@ use crate::replication::entries;
 use crate::replication::frame::{self, FRAME_BYTES_MAX, HEADER_BYTES};
 use crate::topology::TransferId;
 
-/// Timeout for this shard's copies to confirm, in milliseconds.
+/// Timeout for confirmation from this shard's replicas, in milliseconds.
 const CONFIRM_MS: u64 = 5_000;
 
 /// An offer of slots from another node.
@@ -165,7 +165,7 @@ impl<'i> Import<'i> {
         }
         let added = node.slot_migrations.add(vec![Arc::clone(job)]);
         added.map_err(|error| ImportError::NotNow(error.to_string()))?;
-        // Must follow `add`, after which none of these slots can start a key-by-key migration.
+        // This must run after `add`, which prevents these slots from starting a key-by-key migration.
         if let Err(refused) = self.bus.read(|engine| engine.ensure_not_migrating(&job.slots)) {
             return Err(ImportError::NotNow(refused.to_string()));
         }
@@ -250,7 +250,7 @@ impl<'i> Import<'i> {
         self.append(slot, effect)?;
         let applied = self.replay().apply_effect_locked(&mut locks, slot, effect);
         drop(locks);
-        // The effect is logged but its result is unknown, so the migration must restart.
+        // The write has been logged but its result is unknown, so the migration must restart.
         applied.map_err(ImportError::NotNow)
     }
 

@@ -4,9 +4,9 @@
 //! must be on the target's disk. Redis deletes it as soon as the target has it in memory, so a target crash
 //! loses the key.
 //!
-//! For a migrating slot, the reply is likewise sent once the target has the keys in memory. They stay in
-//! flight until they reach its disk, and clients accessing them block. The target cannot claim the slot until
-//! this node releases it ([`slot_migration`](crate::slot_migration)).
+//! For a migrating slot, the reply is sent as soon as the target has the keys in memory, as in Redis. The
+//! keys remain in flight until the target has persisted them, and clients that access them are blocked. The
+//! target cannot claim the slot until this node releases it ([`slot_migration`](crate::slot_migration)).
 
 use std::io;
 
@@ -17,13 +17,13 @@ use shared::slot::Slot;
 use tokio::sync::oneshot;
 
 use crate::command::CommandError;
-use crate::commit::{KeyInTransit, KeysInTransit};
+use crate::commit::{InFlightKey, InFlightKeys};
 use crate::keyspace::database::Database;
 use crate::node::Node;
 use crate::peer::MigrationTarget;
 use crate::slot_migration::{wait_for_in_flight_keys, wait_moves_persisted};
 
-/// Maximum keys per batch.
+/// Maximum number of keys per batch.
 const BATCH_KEYS_MAX: usize = 128;
 
 /// Keys to move, and their target.
@@ -38,7 +38,7 @@ pub struct Migration {
     pub copy: bool,
     /// True to replace existing keys on the target.
     pub replace: bool,
-    /// True if the target is still importing their slot.
+    /// True if the target is still importing the slot that the keys belong to.
     pub asking: bool,
 }
 
@@ -46,8 +46,8 @@ pub struct Migration {
 /// rest remain, and may also exist on the target.
 pub type MigrateResultSender = oneshot::Sender<Result<usize, CommandError>>;
 
-/// Sends keys, deletes those that arrive, then replies. For migrating slots, replies as soon as only disk
-/// syncs remain.
+/// Sends the keys, deletes the ones that the target received, and then replies. For a migrating slot, replies
+/// without waiting for the disk syncs.
 pub async fn migrate(node: &Node, migration: Migration, answer: MigrateResultSender) {
     let mut answer = Some(answer);
     let moved = send_all(node, migration, &mut answer).await;
@@ -70,7 +70,7 @@ async fn send_all(
     for (number, batch) in migration.keys.chunks(BATCH_KEYS_MAX).enumerate() {
         let keys: Vec<&[u8]> = batch.iter().map(|key| &**key).collect();
         wait_for_other_migrations(node, &keys, migration.timeout).await;
-        let mut in_transit = KeysInTransit::begin(node, &keys, time::now_ms())?;
+        let mut in_transit = InFlightKeys::begin(node, &keys, time::now_ms())?;
         if in_transit.keys().is_empty() {
             continue;
         }
@@ -131,12 +131,12 @@ async fn connect(node: &Node, migration: &Migration) -> Result<RespConnection, C
     Ok(connection)
 }
 
-/// Sends the in-flight keys and resolves each from the target's reply. If their slot is migrating, calls
-/// `arrived` once the target has them all in memory and only disk syncs remain.
+/// Sends the in-flight keys and determines each key's outcome from the target's reply. If the slot is
+/// migrating, calls `arrived` once the target has all the keys in memory and only the disk syncs remain.
 async fn send(
     node: &Node,
     migration: &Migration,
-    in_transit: &mut KeysInTransit<'_>,
+    in_transit: &mut InFlightKeys<'_>,
     mut connection: RespConnection,
     arrived: impl FnOnce(),
 ) -> Result<RespConnection, CommandError> {
@@ -160,7 +160,7 @@ async fn send(
     for _ in 0..in_transit.keys().len() {
         answers.push(connection.read(Instant::now() + migration.timeout).await.map_err(read_error)?);
     }
-    let moves = |sent: &KeyInTransit| node.view.is_migrating(Slot::for_key(&sent.key));
+    let moves = |sent: &InFlightKey| node.view.is_migrating(Slot::for_key(&sent.key));
     if durable
         && in_transit.keys().iter().all(moves)
         && answers.iter().all(|answer| answer.as_error().is_none())
@@ -168,7 +168,7 @@ async fn send(
         arrived();
     }
     if durable {
-        // The target waits out its own timeout before reporting that the data is not on disk.
+        // The target waits for its own timeout to expire before reporting that the data is not on disk.
         let answer = connection.read(Instant::now() + 2 * migration.timeout).await.map_err(read_error)?;
         let on_disk = answer.elements().and_then(|counts| counts.first()?.as_int()) == Some(1);
         if !on_disk && !answer.as_error().is_some_and(|error| is_durability_unsupported(&error.to_string())) {
@@ -193,8 +193,9 @@ async fn send(
     outcome.map(|()| connection)
 }
 
-/// True if this WAITAOF error comes from a node with no log or no support for the command, which never
-/// promised durability. Other errors mean the keys may be lost, e.g. after a disk failure or demotion.
+/// True if this WAITAOF error comes from a node that offers no durability guarantee, because it has no log or
+/// does not support the command. Other errors mean that the keys may be lost, e.g. after a disk failure or
+/// demotion.
 fn is_durability_unsupported(error: &str) -> bool {
     error.starts_with("ERR unknown command") || error.contains("appendonly is disabled")
 }

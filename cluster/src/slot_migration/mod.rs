@@ -1,10 +1,10 @@
 //! Slot migration: moves slots to another node, as a stream or key by key.
 //!
-//! `CLUSTER MIGRATESLOTS` streams them (Valkey 9 atomic slot migration). The old owner serves the slots until
-//! the handover, sending their entries slot by slot, followed by new writes. There are no per-key redirects
-//! (ASK), and multi-key commands work throughout. During the handover, requests for the slots block for
-//! roughly ten milliseconds. They then go to the new owner, which has persisted all the data, as have its
-//! in-sync replicas.
+//! `CLUSTER MIGRATESLOTS` streams the slots (Valkey 9 atomic slot migration). The old owner serves the slots
+//! until the handover, sending their entries slot by slot, followed by new writes. There are no per-key
+//! redirects (ASK), and multi-key commands work throughout. During the handover, requests for the slots block
+//! for roughly ten milliseconds and then go to the new owner. By that time, the new owner and its in-sync
+//! replicas have persisted all the data.
 //!
 //! # Layout
 //!
@@ -40,7 +40,7 @@ const LOOK_MS: u64 = 200;
 /// Batching delay before syncing a change that no client is waiting for.
 const TOGETHER: Duration = Duration::from_millis(5);
 
-/// Slots to empty before yielding.
+/// Number of slots to clear before yielding to other tasks.
 const EMPTIED_AT_ONCE: usize = 64;
 
 /// Polling interval while waiting for slots to empty, in milliseconds.
@@ -48,7 +48,8 @@ const EMPTY_LOOK_MS: u64 = 5;
 
 const NO_PRIMARY: &str = "this node is no longer a primary";
 
-/// Deletes an exported slot's remaining keys, unless already done, so keys added to the slot later are safe.
+/// Deletes an exported slot's remaining keys if that has not been done yet, so that the cleanup cannot delete
+/// keys added to the slot later.
 pub fn purge_slot(node: &Node, slot: Slot) {
     let mut emptied = node.slot_migrations.emptied.lock();
     if emptied.contains(slot) {
@@ -115,8 +116,8 @@ pub async fn complete_transfers(node: Arc<Node>) {
     }
 }
 
-/// Waits until this node's current data and transfer records are persisted locally and on all electable
-/// copies in its shard.
+/// Waits until this node's current data and transfer records are persisted locally and on all replicas
+/// eligible for failover.
 ///
 /// # Errors
 /// `timeout` expired, or this node is no longer a primary.
@@ -134,7 +135,7 @@ async fn wait_saved(node: &Node, timeout: Duration) -> Result<(), String> {
     if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_PRIMARY.to_owned()) }
 }
 
-/// Waits for the other copies only.
+/// Waits only for the replicas, not for the local disk.
 async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
     let (feeds, promotions) = (&node.replication.feeds, node.replication.promotions());
@@ -142,7 +143,7 @@ async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), St
     feeds.request_durable(generation);
     let saved = async {
         if !feeds.is_alone() {
-            // Writes are only sent to the copies after being written locally.
+            // Writes are only sent to the replicas after being written locally.
             store.wait_written(generation).await.map_err(|error| error.to_string())?;
         }
         feeds.wait_until(|feeds| feeds.is_saved(generation)).await;
@@ -154,8 +155,8 @@ async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), St
     if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_PRIMARY.to_owned()) }
 }
 
-/// Waits until migrating slots and planned claims are persisted in `nodes.conf` and known to all electable
-/// copies.
+/// Waits until migrating slots and planned claims are persisted in `nodes.conf` and have reached all replicas
+/// eligible for failover.
 ///
 /// # Errors
 /// `timeout` expired, or this node is no longer a primary.
@@ -172,7 +173,8 @@ pub(crate) async fn wait_moves_persisted(node: &Node, timeout: Duration) -> Resu
     known.and(others)
 }
 
-/// Waits until all electable copies know which slots are migrating away and which keys have moved.
+/// Waits until all replicas eligible for failover have recorded which slots are migrating to other nodes and
+/// which keys have moved.
 ///
 /// # Errors
 /// `timeout` expired, or this node is no longer a primary.

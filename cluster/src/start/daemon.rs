@@ -16,7 +16,7 @@ const READY: &str = "rustidocs-node is ready to accept connections";
 /// Relaunches this binary in the background with the same arguments and waits until it accepts clients.
 ///
 /// # Errors
-/// The node's last output, if it exited before becoming ready.
+/// Returns the node's last output if it exits before becoming ready.
 pub fn start() -> Result<(), String> {
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     let mut command = Command::new(program);
@@ -42,7 +42,8 @@ pub fn detach_terminal() -> Result<(), String> {
     rustix::process::setsid().map(drop).map_err(|error| format!("cannot detach from the terminal: {error}"))
 }
 
-/// Notifies the process waiting in [`start`]. It then exits, so later output goes unread.
+/// Notifies the parent process that is waiting in [`start`]. The parent then exits, so any later output is
+/// not read.
 pub fn notify_ready() {
     if let Err(error) = writeln!(io::stdout(), "{READY}") {
         tracing::debug!(%error, "no process is waiting for the readiness notification");

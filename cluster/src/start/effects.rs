@@ -1,4 +1,4 @@
-//! Applies engine effects to the node and reports log state back to the engine.
+//! Applies the cluster engine's state changes to the node and reports the log state back to the engine.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ impl BusHost for Node {
             Effect::TellCopies => {
                 self.replication.feeds.notify_shard_changed();
                 if !topology.moves.migrating.is_empty() && !self.replication.feeds.is_alone() {
-                    // Start this now so later commands need not wait for it.
+                    // Start notifying the replicas now, so that later commands do not have to wait.
                     let told = Arc::clone(&self);
                     self.workers.spawn(async move {
                         let timeout = Duration::from_millis(told.config().cluster_node_timeout_ms.max(1));

@@ -6,20 +6,20 @@ use super::RunningNode;
 use crate::engine::Engine;
 use crate::engine::failover::handover::HANDOVER_MS;
 
-/// Interval between offers to the replica.
+/// Interval between handover requests to the replica.
 const OFFER_EVERY: Duration = Duration::from_millis(20);
 
 /// Grace period for final messages: redirects to waiting clients and notifications to other nodes.
 const LAST_WORDS: Duration = Duration::from_millis(100);
 
-/// Hands over wherever possible, taking at most [`HANDOVER_MS`] per primary.
+/// Hands each primary's role over to a replica where possible, taking at most [`HANDOVER_MS`] per primary.
 pub async fn hand_over(nodes: &[RunningNode]) {
     let buses: Vec<_> = nodes.iter().filter_map(|running| running.node().bus.as_ref()).collect();
     for bus in &buses {
-        // A node that cannot write nodes.conf stays silent, and has already logged that.
+        // A node that cannot write nodes.conf sends no messages, and the error has already been logged.
         let _unsaved = bus.execute(|engine, _, _| engine.begin_shutdown());
     }
-    // One at a time, since each votes in the election of the other's successor.
+    // Hand over one primary at a time, since each one has to vote in the election that replaces the other.
     for bus in &buses {
         let deadline = Instant::now() + Duration::from_millis(HANDOVER_MS);
         while bus.execute(|engine, _, _| Engine::announce_stop(engine)) == Ok(true) {

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - [`effects`]: engine effects that apply to the node.
+//! - [`effects`]: applies the cluster engine's state changes to the node.
 //! - [`redis_files`]: imports Redis and Valkey data files.
 //! - [`local`]: a self-forming cluster in a single process.
 //! - [`daemon`]: reports to the parent process. [`signals`]: termination signals. [`handover`]: primary
@@ -19,7 +19,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
-use rustidocs_runtime::tls::pem::BadPem;
+use rustidocs_runtime::tls::pem::PemError;
 use rustidocs_runtime::{fs, rng, time};
 use shared::limits::RANGES;
 
@@ -71,11 +71,11 @@ pub enum NodeError {
     Users(String),
     /// A certificate or key cannot be used.
     #[error("Failed to configure TLS: {0}")]
-    Certificate(BadPem),
+    Certificate(PemError),
     /// The node cannot listen on a port.
     #[error(transparent)]
     Listen(#[from] ListenError),
-    /// The node cannot start in its cluster.
+    /// The node failed to start in cluster mode.
     #[error(transparent)]
     Bus(#[from] bus::StartError),
     /// The log could not be opened or fully written.
@@ -266,13 +266,13 @@ fn load(
     damaged: Vec<usize>,
 ) -> Result<(Keyspace, Log), persistence::Error> {
     let keyspace = Keyspace::new(rng::random_u64(), time::now_ms());
-    // Replayed effects already happened, so they send no notifications.
+    // Replayed writes are not new changes, so they do not trigger notifications.
     let clock = Clock { notify: Classes::default(), ..Clock::at(time::now_ms(), config) };
     let log = Log::open(config, damaged, &KeyspaceReplay { keyspace: &keyspace, pubsub, clock })?;
     Ok((keyspace, log))
 }
 
-/// Returns true if another node in the shard has everything saved here.
+/// Returns true if another node in the shard has all of this node's saved writes.
 fn has_copy(bus: &Bus) -> bool {
     let me = bus.my_id();
     bus.is_replica()
@@ -281,8 +281,8 @@ fn has_copy(bus: &Bus) -> bool {
         })
 }
 
-/// Starts the node in the cluster from its `nodes.conf`, or a new one. The bus runs on a dedicated thread so
-/// commands never delay failure detection.
+/// Starts the node in the cluster described by its `nodes.conf`, or in a new cluster. The bus runs on a
+/// dedicated thread so that commands never delay failure detection.
 fn join(
     config: &Config,
     port: u16,
@@ -300,8 +300,8 @@ fn join(
     let view = Arc::new(ClusterView::down(config.tls.cluster));
     let ports = Ports { clients: port, tls: config.tls.port, bus: bus_port };
     let bus = Bus::start(config, ports, Arc::clone(tls), Arc::clone(&view), Arc::clone(pubsub))?;
-    // `tls-cluster` changes the bus port. If all nodes switch at once, each looks for the others on their old
-    // ports.
+    // `tls-cluster` changes the bus port. If all nodes switch at once, each node still tries to reach its
+    // peers on their old ports.
     let second = if first == port { config.tls.port } else { port };
     if second != 0 && config.cluster_port == 0 {
         let _runtime = apart.enter();

@@ -178,14 +178,14 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
 ///
 /// # Errors
 ///
-/// The files look newer, but their timestamps may be from copying.
+/// Fails if the files appear to be newer but their timestamps may have been set when they were copied.
 fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
     let taken_s = snapshot_time_s(snapshot);
     if files.iter().all(|path| mtime_s(path).is_some_and(|written_s| Some(written_s) < taken_s)) {
         return Ok(true);
     }
-    // A copy made right after shutdown is only detectable from the older AOF base. A standalone file has
-    // commands appended after its snapshot, so its timestamp is inconclusive.
+    // If the files were copied right after shutdown, only the older AOF base file reveals that. A single-file
+    // AOF has commands appended after its snapshot, so its timestamp is inconclusive.
     if is_copy(snapshot) || matches!(files, [base, _, ..] if is_copy(base)) {
         return Err(error_for(snapshot)(
             "append-only files also exist, and the timestamps do not show which is newer. If the \
@@ -241,7 +241,7 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
         match (value(b"file").filter(|name| !name.contains('/')), value(b"type")) {
             (Some(name), Some("b")) => files.insert(0, folder.join(name)),
             (Some(name), Some("i")) => files.push(folder.join(name)),
-            // Superseded by the base.
+            // This file has been superseded by the base file.
             (Some(_), Some("h")) => {}
             _ => {
                 return Err(error_for(&manifest)(format!(

@@ -1,4 +1,5 @@
-//! The process's event log: destination and level. Not to be confused with the effect log.
+//! Configures the destination and level of the process's event log. This is separate from the append-only
+//! data log.
 
 use std::io;
 use std::path::Path;

@@ -11,7 +11,8 @@ const HOSTNAME_BYTES_MAX: usize = u8::MAX as usize;
 /// A node's address for clients and peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Address {
-    /// `None` until it is known: a node learns its own IP from the first peer that meets it.
+    /// The IP address, or `None` if it is not known yet. A node discovers its own IP from the first peer that
+    /// sends it MEET.
     pub ip: Option<IpAddr>,
     /// Client port; 0 if all clients use TLS.
     pub port: u16,

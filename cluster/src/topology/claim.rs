@@ -18,8 +18,9 @@ pub struct ClaimOutcome {
 }
 
 impl Topology {
-    /// Handles a peer's claim to `slots` as of `epoch`. The peer gets any that are unassigned or were claimed
-    /// in a lower epoch. Claims from unknown nodes or replicas, and claims about this node, are ignored.
+    /// Handles a peer's claim to `slots` as of `epoch`. Slots that are unassigned or were claimed in a lower
+    /// epoch are assigned to the peer. Claims from unknown nodes or replicas, and claims about this node, are
+    /// ignored.
     pub fn claim(&mut self, claimant: NodeId, epoch: Epoch, slots: &SlotSet) -> ClaimOutcome {
         let mut outcome = ClaimOutcome::default();
         let Some(member) = self.member(claimant).filter(|member| member.primary.is_none()) else {
@@ -29,7 +30,7 @@ impl Topology {
             return outcome;
         }
         let (shard, term) = (member.shard, member.term);
-        // The claimant no longer claims these slots, so it knows they belong to this node.
+        // The peer no longer claims these slots, so it has recorded this node as their owner.
         self.won.retain(|slot, from| *from != shard || slots.contains(*slot));
         let Some(member) = self.member(claimant).filter(|member| member.slots() != slots) else {
             return outcome;
@@ -38,9 +39,10 @@ impl Topology {
         // applies.
         let given = self.outgoing_slots_to(shard);
         for slot in slots.difference(member.slots()).iter() {
-            // While this node imports a slot, only the source determines its owner. Until the migration
-            // completes, it belongs to the old owner or the replica elected in its place. An unassigned slot
-            // accepts any claim, or this node would report the cluster as down.
+            // While this node imports a slot, only the source determines the slot's owner. Until the
+            // migration completes, the slot belongs to the old owner or the replica elected to replace it.
+            // Any claim to an unassigned slot is accepted, because this node would otherwise report the
+            // cluster as down.
             let source = self.moves.importing.get(&slot).filter(|_| self.owner(slot).is_some());
             if source.is_some_and(|from| self.shard_of(*from) != Some(shard)) {
                 continue;
@@ -50,8 +52,8 @@ impl Topology {
                 outcome.overruled_by.get_or_insert(self.my_id());
                 continue;
             }
-            // Within a shard the term decides, since only elections increase it. Config epochs also increase
-            // when slots move.
+            // Within a shard, compare terms, since only elections increase the term. Config epochs also
+            // increase when slots move.
             let to = self.moves.migrating.get(&slot).filter(|_| self.moves.let_go.contains(&slot));
             let let_go = to.is_some_and(|to| self.shard_of(*to) == Some(shard));
             let given_up = self.is_disclaimed(slot) || given.contains(slot) || let_go;
@@ -120,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn node_learns_which_slots_it_lost() {
+    fn claim_outcome_lists_slots_lost_by_this_node() {
         let mut topology = three_nodes();
         topology.assign(Slot::new(9).unwrap(), id(1));
         let outcome = topology.claim(id(2), Epoch(1), &slots(&[8, 9]));
@@ -163,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn import_follows_elected_successor_of_owner() {
+    fn import_continues_from_new_primary_after_failover() {
         let mut topology = three_nodes();
         let slot = Slot::new(9).unwrap();
         topology.assign(slot, id(2));
@@ -197,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn slot_no_longer_claimed_keeps_its_owner() {
+    fn omitting_a_slot_from_a_claim_does_not_change_its_owner() {
         let mut topology = three_nodes();
         topology.claim(id(2), Epoch(1), &slots(&[1, 2]));
         topology.claim(id(2), Epoch(1), &slots(&[1]));

@@ -1,7 +1,7 @@
-//! Contact with a peer: pings, pongs, and the link to it.
+//! Connection state for a peer: pings, pongs and the outgoing link.
 
 use super::address::Address;
-use super::moment::Moment;
+use super::moment::MonotonicTime;
 
 /// A node's run ID, randomly generated on each start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -11,17 +11,17 @@ pub struct RunId(pub u64);
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Contact {
     /// When the outstanding ping was sent, if any.
-    pub ping_sent: Option<Moment>,
+    pub ping_sent: Option<MonotonicTime>,
     /// Time of the last pong.
-    pub pong_received: Option<Moment>,
+    pub pong_received: Option<MonotonicTime>,
     /// When the last message of any kind arrived. A busy link delays pongs but proves the peer is alive.
-    pub heard: Option<Moment>,
-    /// The process that sent that message.
+    pub heard: Option<MonotonicTime>,
+    /// The run ID of the process that sent the last message.
     pub run: Option<RunId>,
-    /// Address of another process using this node ID, as of its last rejection.
+    /// The address of another process that uses this node ID, recorded when that process was last rejected.
     pub duplicate: Option<Address>,
     /// When the peer announced it was shutting down.
-    pub said_stopping: Option<Moment>,
+    pub said_stopping: Option<MonotonicTime>,
     /// The link this node sends pings on.
     pub link: OutboundLink,
 }
@@ -32,7 +32,7 @@ pub enum OutboundLink {
     /// No link.
     Down {
         /// Time of the next attempt.
-        retry_at: Moment,
+        retry_at: MonotonicTime,
         /// Backoff after the next failure, in milliseconds.
         backoff_ms: u64,
     },
@@ -48,13 +48,13 @@ pub enum OutboundLink {
         /// The link ID.
         link: u64,
         /// When the link was opened.
-        since: Moment,
+        since: MonotonicTime,
     },
 }
 
 impl Default for OutboundLink {
     fn default() -> OutboundLink {
-        OutboundLink::Down { retry_at: Moment::default(), backoff_ms: 0 }
+        OutboundLink::Down { retry_at: MonotonicTime::default(), backoff_ms: 0 }
     }
 }
 
@@ -76,7 +76,7 @@ impl Contact {
     }
 
     /// Milliseconds spent awaiting a reply with no message from the peer. `None` if no reply is outstanding.
-    pub fn silent_ms(&self, now: Moment) -> Option<u64> {
+    pub fn silent_ms(&self, now: MonotonicTime) -> Option<u64> {
         let waiting = now.since(self.ping_sent?);
         Some(self.heard.map_or(waiting, |at| waiting.min(now.since(at))))
     }

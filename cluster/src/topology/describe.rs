@@ -1,18 +1,18 @@
 //! The one-line node format shared by `CLUSTER NODES` and `nodes.conf` (Redis's `clusterGenNodeDescription`).
 
 use super::transfer::describe_slots;
-use super::{Health, JoinStage, Member, Moment, Topology};
+use super::{Health, JoinStage, Member, MonotonicTime, Topology};
 
 /// Converts the node's clock readings to Unix milliseconds for display.
 #[derive(Debug, Clone, Copy)]
 pub struct WallClock {
-    /// Moment 0 in Unix milliseconds.
+    /// The node's startup time, in Unix milliseconds.
     pub started_unix_ms: u64,
 }
 
 impl WallClock {
-    /// Converts a moment to Unix milliseconds. `None` becomes 0, which means "never" in Redis.
-    pub fn unix_ms(self, moment: Option<Moment>) -> u64 {
+    /// Converts a `MonotonicTime` to Unix milliseconds. `None` becomes 0, which means "never" in Redis.
+    pub fn unix_ms(self, moment: Option<MonotonicTime>) -> u64 {
         moment.map_or(0, |m| self.started_unix_ms + m.as_ms())
     }
 }
@@ -116,8 +116,8 @@ mod tests {
         topology.assign(Slot::new(9_000).unwrap(), id(2));
         let member = topology.member_mut(id(2)).unwrap();
         member.config_epoch = Epoch(3);
-        member.contact.pong_received = Some(Moment::from_ms(338));
-        member.contact.link = OutboundLink::Open { link: 1, since: Moment::default() };
+        member.contact.pong_received = Some(MonotonicTime::from_ms(338));
+        member.contact.link = OutboundLink::Open { link: 1, since: MonotonicTime::default() };
         let clock = WallClock { started_unix_ms: 1_795_253_404_000 };
         let line = node(&topology, topology.member(id(2)).unwrap(), clock, false);
         let name = "02".repeat(20);

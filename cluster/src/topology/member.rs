@@ -8,7 +8,7 @@ use shared::slot_set::SlotSet;
 
 use super::address::{Address, Hostname};
 use super::contact::Contact;
-use super::moment::Moment;
+use super::moment::MonotonicTime;
 use super::shard::ShardId;
 
 /// This node's view of a cluster member.
@@ -20,47 +20,49 @@ pub struct Member {
     pub address: Option<Address>,
     /// The last announced hostname, which can be given to clients instead of the IP.
     pub hostname: Hostname,
-    /// Whether it last reported keeping a log. Without one it cannot have replicas.
+    /// Whether the node last reported that its log is enabled. A node without a log cannot have replicas.
     pub keeps_log: bool,
-    /// Its progress in joining the cluster.
+    /// The node's progress in joining the cluster.
     pub stage: JoinStage,
-    /// Its health, as seen by this node.
+    /// The member's health from the local node's point of view.
     pub health: Health,
     /// The node's primary; `None` if it is a primary.
     pub primary: Option<NodeId>,
-    /// The shard it belongs to.
+    /// The shard that the node belongs to.
     pub shard: ShardId,
     /// For a primary: the epoch in which it was elected.
     pub term: Epoch,
-    /// For a primary: it serves the log that it was elected with. For a replica: its log is complete.
+    /// For a primary, true if it is serving the log that it had when it was elected. For a replica, true if
+    /// its log is complete.
     pub serving: bool,
-    /// When it started reporting that it is not serving, if applicable.
-    pub idle_since: Option<Moment>,
+    /// The time at which the node started reporting that it is not serving, if applicable.
+    pub idle_since: Option<MonotonicTime>,
     /// For a replica: its last reported `replica-priority`.
     pub priority: u32,
-    /// Its last reported log end (replication offset).
+    /// The node's last reported replication offset (the end of its log).
     pub offset: u64,
-    /// The epoch of its slot claims.
+    /// The config epoch of the node's slot claims.
     pub config_epoch: Epoch,
-    /// The slots it owns. Kept in sync with the owner map by [`super::Topology`].
+    /// The slots that the node owns. Kept in sync with the owner map by [`super::Topology`].
     pub(super) slots: SlotSet,
     /// Pings, pongs and the outgoing link.
     pub contact: Contact,
-    /// Failure reports: the nodes that consider it unreachable, and when each last reported.
-    pub reports: BTreeMap<NodeId, Moment>,
+    /// Failure reports: the nodes that reported this member as unreachable, each with the time of its latest
+    /// report.
+    pub reports: BTreeMap<NodeId, MonotonicTime>,
 }
 
 /// A node's progress in joining the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JoinStage {
-    /// Its address is known, but not yet its ID.
+    /// The node's address is known, but its ID is not known yet.
     Handshake {
         /// When the handshake started. It eventually times out.
-        since: Moment,
-        /// True to send MEET, which adds it to the cluster; otherwise PING is sent.
+        since: MonotonicTime,
+        /// True to send MEET, which adds the node to the cluster. Otherwise PING is sent.
         meet: bool,
     },
-    /// It belongs to the cluster and can own slots.
+    /// The node is a cluster member and can own slots.
     Joined,
 }
 
@@ -69,12 +71,12 @@ pub enum JoinStage {
 pub enum Health {
     /// The node is responding.
     Reachable,
-    /// PFAIL: it has not responded to this node within the node timeout.
+    /// PFAIL: the peer has not responded to this node within the node timeout.
     Suspected,
-    /// FAIL: a majority of slot-owning primaries suspect it.
+    /// FAIL: a majority of the primaries that own slots have reported the node as unreachable.
     Failed {
         /// When this node learned of the failure.
-        since: Moment,
+        since: MonotonicTime,
     },
 }
 
@@ -102,7 +104,7 @@ impl Member {
         }
     }
 
-    /// The slots it owns.
+    /// Returns the slots that the node owns.
     pub fn slots(&self) -> &SlotSet {
         &self.slots
     }
@@ -112,23 +114,23 @@ impl Member {
         self.stage == JoinStage::Joined
     }
 
-    /// True if it is a cluster primary, with or without slots.
+    /// True if the node is a primary in the cluster, whether or not it owns slots.
     pub fn is_primary(&self) -> bool {
         self.has_joined() && self.primary.is_none()
     }
 
-    /// True if it owns slots, so its reports count toward failure detection.
+    /// True if the node owns slots, in which case its reports count toward failure detection.
     pub fn is_voter(&self) -> bool {
         self.has_joined() && !self.slots.is_empty()
     }
 
-    /// True if this node considers it reachable.
+    /// True if the member is considered reachable from this node.
     pub fn is_reachable(&self) -> bool {
         self.health == Health::Reachable
     }
 
-    /// True if it is reachable and its link is open. A dead process's link closes long before the node
-    /// timeout.
+    /// True if the member is reachable and its link is open. When a process crashes, its link closes long
+    /// before the node timeout expires.
     pub fn is_linked(&self) -> bool {
         self.is_reachable() && self.contact.open_link().is_some()
     }

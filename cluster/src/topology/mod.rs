@@ -38,9 +38,9 @@ pub use address::{Address, Hostname};
 pub use claim::ClaimOutcome;
 pub use contact::{Contact, OutboundLink, RunId};
 pub use member::{Health, JoinStage, Member};
-pub use moment::Moment;
+pub use moment::MonotonicTime;
 pub use moves::SlotMoves;
-pub use shard::{CopyId, InSyncSet, PrimaryState, Shard, ShardId, Terms};
+pub use shard::{CopyId, InSyncSet, PrimaryState, Shard, ShardId, ShardTerms};
 pub use source::PrimaryAddress;
 pub use transfer::{Transfer, TransferId, TransferRole, Transfers};
 
@@ -74,8 +74,8 @@ pub struct Topology {
     pub transfers: Transfers,
     /// Slots that their known owner no longer claims. They go to the next claimant.
     disclaimed: SlotSet,
-    /// Slots imported key by key, with their source shards. An entry is kept until the old primary is seen to
-    /// drop its claim.
+    /// Slots imported key by key, with their source shards. An entry is kept until the old primary stops
+    /// claiming the slot.
     pub won: BTreeMap<Slot, ShardId>,
 }
 
@@ -107,7 +107,7 @@ impl Topology {
 
     /// This node.
     pub fn me(&self) -> &Member {
-        // The constructors insert it, and `remove` never removes it.
+        // The constructors insert this node's entry, and `remove` never removes it.
         &self.members[&self.my_id]
     }
 
@@ -205,7 +205,7 @@ impl Topology {
         self.shards.clear();
     }
 
-    /// The primary of a shard, as far as this node knows: the one with the highest term.
+    /// Returns a shard's primary according to the local topology, which is the primary with the highest term.
     pub fn primary_of(&self, shard: ShardId) -> Option<&Member> {
         self.members
             .values()
@@ -238,7 +238,7 @@ impl Topology {
         Some(member)
     }
 
-    /// Gives a node in handshake its real id.
+    /// Replaces a node's temporary handshake id with its real id.
     pub fn rename(&mut self, temporary: NodeId, id: NodeId) {
         if self.members.contains_key(&id) {
             return;
@@ -291,7 +291,8 @@ impl Topology {
         true
     }
 
-    /// The slots a member claims, as far as this node knows: those it owns and has not since handed off.
+    /// Returns the slots that a member claims according to the local topology: the slots it owns, minus any
+    /// that it has handed off.
     pub fn claimed_by(&self, member: &Member) -> SlotSet {
         let of_mine = member.id == self.my_id || self.me().primary == Some(member.id);
         let claimed = self.confirmed_slots(member);
@@ -321,7 +322,8 @@ impl Topology {
         self.transfers.values().filter(given).flat_map(|transfer| transfer.slots.iter()).collect()
     }
 
-    /// Applies the complete list of slots a member claims. Its other slots go to the next claimant.
+    /// Applies the complete list of slots that a member claims. Any other slots that the member owns will be
+    /// assigned to the next node that claims them.
     pub fn disclaim(&mut self, id: NodeId, claimed: &SlotSet) {
         let Some(member) = self.members.get(&id) else { return };
         let given_up = member.slots.difference(claimed);
@@ -415,7 +417,7 @@ pub(crate) mod tests {
     #[test]
     fn renamed_node_is_found_only_by_its_real_id() {
         let mut topology = three_nodes();
-        let handshake = JoinStage::Handshake { since: Moment::default(), meet: true };
+        let handshake = JoinStage::Handshake { since: MonotonicTime::default(), meet: true };
         topology.insert(Member::new(id(50), Some(address(50)), handshake));
         topology.rename(id(50), id(4));
         assert!(topology.member(id(50)).is_none() && topology.member(id(4)).unwrap().has_joined());

@@ -1,14 +1,14 @@
-//! A point on the node's own clock.
+//! A timestamp on the node's local clock.
 
 /// Milliseconds since node startup, on a monotonic clock. Used for all cluster bus timing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-pub struct Moment(u64);
+pub struct MonotonicTime(u64);
 
-impl Moment {
-    /// The moment `ms` milliseconds after startup.
+impl MonotonicTime {
+    /// Returns the time `ms` milliseconds after startup.
     #[must_use]
-    pub fn from_ms(ms: u64) -> Moment {
-        Moment(ms)
+    pub fn from_ms(ms: u64) -> MonotonicTime {
+        MonotonicTime(ms)
     }
 
     /// Milliseconds since startup.
@@ -19,13 +19,13 @@ impl Moment {
 
     /// Milliseconds from `earlier` to this moment; 0 if `earlier` is later.
     #[must_use]
-    pub fn since(self, earlier: Moment) -> u64 {
+    pub fn since(self, earlier: MonotonicTime) -> u64 {
         self.0.saturating_sub(earlier.0)
     }
 
-    /// The moment `ms` milliseconds later.
+    /// Returns the time `ms` milliseconds after `self`.
     #[must_use]
-    pub fn after(self, ms: u64) -> Moment {
-        Moment(self.0.saturating_add(ms))
+    pub fn after(self, ms: u64) -> MonotonicTime {
+        MonotonicTime(self.0.saturating_add(ms))
     }
 }

@@ -9,13 +9,14 @@ use shared::slot::Slot;
 /// This node's slot migrations. A slot is migrating if the node owns it, and importing otherwise.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SlotMoves {
-    /// Slots whose keys are moving to another node. Keys missing here are on that node.
+    /// Slots whose keys are moving to another node. Any key that is not found locally is looked up on that
+    /// node.
     pub migrating: BTreeMap<Slot, NodeId>,
     /// Slots whose keys are arriving from another node. Clients must send ASKING before accessing them here.
     pub importing: BTreeMap<Slot, NodeId>,
-    /// Migrating slots with no keys left here. The target gets such a slot as soon as it claims it, in any
-    /// epoch, because it may already have been notified. Nothing else changes these slots, unless an
-    /// administrator unassigns them on all nodes.
+    /// Migrating slots that have no local keys left. Each of these slots is assigned to the target as soon as
+    /// the target claims it, in any epoch, because the target may already have been notified of the release.
+    /// Nothing else changes these slots, unless an administrator unassigns them on all nodes.
     pub let_go: BTreeSet<Slot>,
 }
 
@@ -33,8 +34,8 @@ impl SlotMoves {
         SlotMoves { migrating: self.migrating.clone(), let_go: self.let_go.clone(), ..SlotMoves::default() }
     }
 
-    /// Cancels migrations to and from a removed node. If its shard has a successor, slots that were migrating
-    /// to the node migrate to the successor instead.
+    /// Cancels migrations to and from a removed node. If that node's shard has a new primary, slots that were
+    /// migrating to the removed node migrate to the new primary instead.
     pub fn remove_node(&mut self, id: NodeId, successor: Option<NodeId>) {
         if let Some(successor) = successor {
             self.migrating.values_mut().filter(|to| **to == id).for_each(|to| *to = successor);

@@ -1,4 +1,4 @@
-//! Shards: the state about a primary and its replicas that the primary and the voters must persist
+//! Shard state: the information about a primary and its replicas that the primary and the voters must persist
 //! (`sim/README.md`, "The rules").
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,13 +33,13 @@ impl FromStr for ShardId {
     }
 }
 
-/// One copy of a shard's data. A node that restarts with an empty directory has a new store and counts as a
-/// new copy.
+/// Identifies a shard member by its node and store. A node that restarts with an empty directory has a new
+/// store, so it is treated as a new member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CopyId {
-    /// The node that has the copy.
+    /// The ID of the node.
     pub node: NodeId,
-    /// The store that holds the copy.
+    /// The ID of the store that holds the node's data.
     pub store: StoreId,
 }
 
@@ -58,15 +58,15 @@ impl FromStr for CopyId {
     }
 }
 
-/// An in-sync set: the copies that hold every saved write. If the primary fails, one of them replaces it. The
-/// primary sends each new set to the voters.
+/// An in-sync set: the nodes that hold every saved write. If the primary fails, one of these nodes replaces
+/// it. The primary sends each new set to the voters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InSyncSet {
     /// The term of the primary that created the set.
     pub term: Epoch,
     /// The set's version within that term.
     pub version: u64,
-    /// The copies, including the primary's.
+    /// The members of the set, including the primary.
     pub copies: BTreeSet<CopyId>,
 }
 
@@ -77,20 +77,21 @@ impl InSyncSet {
     }
 }
 
-/// This node's records for a shard. Its own votes and in-sync sets are persisted before they are announced.
+/// The state that this node records for a shard. The node's own votes and in-sync sets are persisted before
+/// they are announced.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Shard {
     /// The highest primary term (election epoch) this node has seen.
     pub term: Epoch,
-    /// Votes with an unknown outcome, as candidates and epochs, cast by this node or by the nodes that
-    /// elected it. Any of the candidates may have won.
+    /// The candidate and epoch of each vote whose outcome is unknown. These votes were cast by this node or
+    /// by the nodes that elected it. Any of the candidates may have won.
     pub votes: BTreeMap<NodeId, Epoch>,
     /// The newest in-sync set that this node has recorded.
     pub recorded: Option<InSyncSet>,
 }
 
 impl Shard {
-    /// The lowest term in which a primary still gets promises from this node.
+    /// Returns the minimum term that a primary must have for this node to grant it a lease.
     pub fn min_term(&self) -> Epoch {
         self.votes.values().copied().fold(self.term, Epoch::max)
     }
@@ -128,30 +129,33 @@ impl Shard {
     }
 }
 
-/// The newest possible term of each shard, according to one node.
-pub type Terms = BTreeMap<ShardId, Epoch>;
+/// The highest term that each shard may have reached, as reported by one node.
+pub type ShardTerms = BTreeMap<ShardId, Epoch>;
 
 /// The state that a primary must persist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PrimaryState {
-    /// The epoch in which it was elected; 0 for a shard's first primary, which is unelected.
+    /// The epoch in which the primary was elected, or 0 for a shard's first primary, which is not elected.
     pub term: Epoch,
-    /// The store it was elected with. `None` if it has no persistence, and therefore no replicas.
+    /// The store that the primary had when it was elected. `None` if the primary has no persistence, and
+    /// therefore no replicas.
     pub store: Option<StoreId>,
-    /// The committed in-sync set: the newest one that a majority has recorded. A new primary begins with
-    /// version 0 and its own copy.
+    /// The committed in-sync set, which is the newest set that a majority has recorded. A new primary starts
+    /// at version 0 with itself as the only member.
     pub committed: InSyncSet,
     /// The pending in-sync set, awaiting a majority.
     pub pending: Option<InSyncSet>,
-    /// All copies listed in the votes for this primary. It waits for them until it has committed a set of its
-    /// own.
+    /// All nodes listed in the votes for this primary. The primary waits for their acknowledgments until it
+    /// has committed its own in-sync set.
     pub inherited: BTreeSet<CopyId>,
-    /// True if it has resigned in favor of another node. Only an election reactivates it.
+    /// True if the primary has stepped down in favor of another node. It can only become active again by
+    /// winning an election.
     pub resigned: bool,
 }
 
 impl PrimaryState {
-    /// Creates the state for a primary elected in `term`. `voted` holds the copies listed in its votes.
+    /// Creates the state for a primary elected in `term`. `voted` holds the nodes listed in the votes that it
+    /// received.
     pub fn new(term: Epoch, me: NodeId, store: Option<StoreId>, voted: BTreeSet<CopyId>) -> PrimaryState {
         let copies = store.map(|store| CopyId { node: me, store }).into_iter().collect();
         PrimaryState {
@@ -164,7 +168,7 @@ impl PrimaryState {
         }
     }
 
-    /// The other copies that must have a write on disk before the primary considers it saved.
+    /// Returns the replicas that must persist a write before the primary considers it saved.
     pub fn required_copies(&self, me: NodeId) -> BTreeSet<CopyId> {
         let pending = self.pending.iter().flat_map(|set| &set.copies);
         let named = self.committed.copies.iter().chain(pending).chain(&self.inherited);

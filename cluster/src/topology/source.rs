@@ -7,9 +7,9 @@ use super::Address;
 /// A primary, as given to REPLICAOF.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PrimaryAddress {
-    /// Its hostname or IP.
+    /// The primary's hostname or IP address.
     pub host: String,
-    /// Its client port.
+    /// The primary's client port.
     pub port: u16,
 }
 

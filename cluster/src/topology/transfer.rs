@@ -2,9 +2,9 @@
 //! for them.
 //!
 //! The source shard stops serving and claiming the slots before offering them. From then on, only the target
-//! shard knows who owns them. The target records that it accepts them before serving them. Each record is on
-//! disk on every electable copy before the next step, so either shard's next primary knows how far the
-//! transfer got.
+//! shard can determine who owns the slots. The target records its acceptance before serving them. Each record
+//! is persisted on every node eligible for failover before the next step, so a new primary in either shard
+//! can tell how far the transfer progressed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -44,14 +44,16 @@ impl FromStr for TransferId {
 /// The role of this shard in a transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransferRole {
-    /// The source: it no longer serves or claims the slots. The other shard may already own them.
+    /// This shard is the source and no longer serves or claims the slots. The other shard may already own
+    /// them.
     Giving,
-    /// The target: it will own the slots, and no other shard can acquire them now.
+    /// This shard is the target and will own the slots. No other shard can acquire them now.
     Taking,
-    /// The target of a key-by-key migration. It claims the slots once all electable copies know about it and
-    /// the old owner has released them.
+    /// This shard is the target of a key-by-key migration. It claims the slots once all replicas eligible for
+    /// failover have recorded the claim and the old owner has released the slots.
     Claiming,
-    /// The target of a finished transfer. Retained for a while, because the source may not know the outcome.
+    /// This shard was the target of a finished transfer. The record is retained for a while, because the
+    /// source may not have received the outcome.
     Taken,
 }
 

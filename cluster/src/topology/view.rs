@@ -14,7 +14,7 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::watch;
 
-use super::{Address, Moment, Topology};
+use super::{Address, MonotonicTime, Topology};
 
 /// The node that serves a slot, and the reply a client gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,18 +25,20 @@ pub enum Ownership {
     Other(Address),
     /// No node: `CLUSTERDOWN Hash slot not served`.
     Unassigned,
-    /// This node, but the keys are migrating to another. Requests for keys that are no longer here are
-    /// redirected there.
+    /// This node owns the slot, but its keys are migrating to another node. Requests for keys that have
+    /// already moved are redirected to that node.
     Migrating(Address),
-    /// Another node, from which this one is importing the keys. Clients redirected here send ASKING.
+    /// Another node owns the slot, and this node is importing its keys. Clients that are redirected here send
+    /// ASKING.
     Importing {
         /// The owner of the slot; `None` if there is none.
         from: Option<Address>,
     },
-    /// This node, unless ownership has already moved. Commands block until the transfer finishes.
+    /// This node is transferring the slot, and ownership may already have changed. Commands block until the
+    /// transfer finishes.
     InTransfer,
-    /// The cluster state is fail: `CLUSTERDOWN The cluster is down`. The configuration may let some commands
-    /// through.
+    /// The cluster state is `fail`: `CLUSTERDOWN The cluster is down`. The configuration may still allow some
+    /// commands.
     Down {
         /// The node that would serve the slot; `None` for this node.
         elsewhere: Option<Address>,
@@ -50,11 +52,11 @@ pub struct ClusterView {
     /// while the cluster is down.
     mine: [AtomicU64; SLOTS / 64],
     table: RwLock<Arc<OwnerTable>>,
-    /// The engine's moment 0, as time since boot. This clock keeps running during suspend, so leases still
-    /// expire.
+    /// The engine's start time, measured from system boot. This clock keeps running during suspend, so leases
+    /// still expire.
     started: Duration,
-    /// Lease expiry, in milliseconds after `started`. Until then this node can reply without consulting
-    /// others.
+    /// Lease expiry, in milliseconds after `started`. Until then, this node can reply without contacting
+    /// other nodes.
     leased_until: AtomicU64,
     /// True if nodes connect to each other with TLS.
     encrypted: bool,
@@ -170,13 +172,14 @@ impl ClusterView {
     }
 
     /// The current time on the engine's clock.
-    pub fn now(&self) -> Moment {
+    pub fn now(&self) -> MonotonicTime {
         let since = time::uptime().saturating_sub(self.started);
-        Moment::from_ms(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+        MonotonicTime::from_ms(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
     }
 
-    /// True while this node can reply on its own, because a majority has promised not to elect another.
-    /// Checked just before replies are sent, so a process that was paused does not send stale replies.
+    /// True while this node holds a lease, meaning that a majority has agreed not to elect another primary
+    /// and this node can reply without contacting them. Checked just before replies are sent, so that a
+    /// process that was paused does not send stale replies.
     #[inline]
     pub fn is_leased(&self) -> bool {
         let until = self.leased_until.load(Ordering::Relaxed);
@@ -189,8 +192,8 @@ impl ClusterView {
     }
 
     /// Sets the lease expiry; `None` never expires.
-    pub fn set_lease(&self, until: Option<Moment>) {
-        let until = until.map_or(u64::MAX, Moment::as_ms);
+    pub fn set_lease(&self, until: Option<MonotonicTime>) {
+        let until = until.map_or(u64::MAX, MonotonicTime::as_ms);
         if self.leased_until.swap(until, Ordering::Relaxed) != until {
             self.changes.send_modify(|count| *count += 1);
         }
@@ -230,7 +233,7 @@ impl ClusterView {
         }
     }
 
-    /// True if the slot is this node's, and its keys are migrating to another node.
+    /// True if this node owns the slot and is migrating its keys to another node.
     pub fn is_migrating(&self, slot: Slot) -> bool {
         matches!(self.owner(slot), Ownership::Migrating(_))
     }

@@ -37,7 +37,8 @@ assert.deepEqual(await cluster.xrange('{t}x', '-', '+'), [[id, ['u', 'edit']]])
 assert.deepEqual(await cluster.zadd('{t}z', 2, 'b', 1, 'a'), 2)
 assert.deepEqual(await cluster.zrange('{t}z', 0, -1, 'WITHSCORES'), ['a', '1', 'b', '2'])
 
-// Pub/sub: regular messages reach subscribers on any node, sharded ones those on the slot's owner.
+// Pub/sub: regular messages reach subscribers on any node, while sharded messages only reach subscribers on
+// the slot's owner.
 const heard = (subscriber, event) => new Promise((resolve) => subscriber.once(event, (...words) => resolve(words)))
 const subscriber = new Cluster([{ host: '127.0.0.1', port }])
 await subscriber.subscribe('news')

@@ -1,4 +1,4 @@
-//! The app's server and the user's account on it: signing in with a link, remembering it, signing out.
+//! Server and account management: signing in with a link, saving the link, and signing out.
 
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -11,7 +11,7 @@ use rustidocs_document::users::Access;
 use serde_json::{Value, json};
 
 use super::prompts::run_after_prompt;
-use super::welcome::Welcome;
+use super::welcome::WelcomePage;
 use super::{App, AppMsg};
 use crate::command_line::{self, Defaults, DesktopArgs};
 use crate::i18n::tr;
@@ -40,7 +40,7 @@ impl App {
         let is_new = self.start.defaults.logins.is_empty() && self.memory.list().is_empty();
         if is_new && !self.start.flags.has_destination() {
             let to = sender.input_sender().clone();
-            let welcome = self.welcome.insert(Welcome::new(move |link| to.emit(AppMsg::Connect(link))));
+            let welcome = self.welcome.insert(WelcomePage::new(move |link| to.emit(AppMsg::Connect(link))));
             self.window.show_welcome(Some(welcome.widget()));
             welcome.focus();
         }
@@ -122,7 +122,8 @@ impl App {
         });
     }
 
-    /// Continues without a token. Files are deleted last, because the old session writes a copy on shutdown.
+    /// Signs out and continues without a token. Local files are deleted last, because the old session saves a
+    /// local copy of the document on shutdown.
     pub(super) fn sign_out(&mut self, here: PageAddress, sender: &ComponentSender<App>) {
         self.sign_in(here, false, sender);
         self.clear_list();
@@ -194,7 +195,7 @@ pub(super) fn open(
         "",
         [sign_out.upcast()],
     )]);
-    // The rest is only shown to members.
+    // The rest of the dialog is only shown to members.
     panel.run(async |panel| {
         if let Ok(Access { member: Some(id), name, .. }) = panel.api.get("/access").await {
             panel.show_member(&id, name.unwrap_or_default());
@@ -219,7 +220,8 @@ impl Panel<Account> {
         ) else {
             return Ok(());
         };
-        // A link is not a session, and the local token must be removed even if the server is unreachable.
+        // This request may fail: a share link has no session to end, and the local token must be removed even
+        // if the server is unreachable.
         let ended = self.api.change(Method::DELETE, "/session", Value::Null).await;
         self.parts.logins.remove_server(here).map_err(|error| {
             DirectoryError::Refused(tr!("Couldn’t remove your sign-in details: {error}.", error))

@@ -12,7 +12,7 @@ impl App {
         self.window.comments.connect(CommentStore::new(folder, session.api()), &self.person.name);
     }
 
-    /// A cluster without a service has no comments.
+    /// Comments are unavailable when connected to a cluster without a document service.
     pub(super) fn open_comments(&self, OpenDocument { handle, subject, .. }: &OpenDocument) {
         if self.server.document_url(&handle.document).is_none() {
             return self.window.comments.close();

@@ -27,12 +27,12 @@ const SEPARATORS: [(char, &str); 4] =
     [(',', msgid("Comma")), (';', msgid("Semicolon")), ('\t', msgid("Tab")), ('|', "|")];
 const DECIMALS: [(char, &str); 2] = [('.', msgid("Period (1.5)")), (',', msgid("Comma (1,5)"))];
 
-/// A new document from a file.
+/// A new document imported from a file.
 #[derive(Debug)]
 pub struct ImportedDocument {
-    /// Its title.
+    /// The document title.
     pub title: String,
-    /// Its edits, in order.
+    /// The updates that make up the document, in order.
     pub updates: Vec<Bytes>,
 }
 
@@ -49,7 +49,8 @@ impl App {
         }
     }
 
-    /// Saves or prints the open document. Doing so before it has loaded would produce an empty one.
+    /// Saves or prints the open document. The document must have finished loading, or the output would be
+    /// empty.
     pub(super) fn export(&self, is_printed: bool, window: &adw::ApplicationWindow) {
         let Some(OpenDocument { page, handle, ready: true, .. }) = &self.open else { return };
         let title = self.title(&handle.document);

@@ -52,7 +52,7 @@ pub use account::LaunchContext;
 use files::ImportedDocument;
 use pages::{OpenDocument, Page};
 pub use prompts::{DocumentAction, ServiceDialog};
-use welcome::Welcome;
+use welcome::WelcomePage;
 use window::MainWindow;
 
 /// The application id, for the session bus and the desktop.
@@ -81,7 +81,8 @@ pub fn run(mut options: AppOptions, start: LaunchContext, locale: Locale) -> std
         person: options.person.clone(),
         state: start.state.clone(),
     };
-    // At most one message is in flight: the session calls again only after the window has drained its events.
+    // At most one message is in flight, because the session does not invoke this callback again until the
+    // window has drained the pending events.
     let sender = wake.clone();
     let session = SessionHandle::start(settings, move || sender.emit(()))?;
     app.run::<App>(Init { session, wake, wakes, options, start, locale });
@@ -112,7 +113,7 @@ pub struct App {
     /// The documents that the user has switched away from, most recent first.
     hidden: Vec<OpenDocument>,
     /// Replaces the window's content until there is a server to connect to.
-    welcome: Option<Welcome>,
+    welcome: Option<WelcomePage>,
     memory: StartupCache,
     /// The document from the previous run, until it has been reopened.
     last: Option<LastDocument>,
@@ -147,19 +148,19 @@ pub enum AppMsg {
     Print,
     /// Opens a dialog.
     Ask(ServiceDialog),
-    /// Runs an action on this document, or on the open one.
+    /// Runs an action on the given document, or on the open document if none is given.
     AskAbout(DocumentAction, Option<DocumentId>),
     /// Renames or deletes a document.
     Request(DirectoryRequest),
-    /// Connects to a link's server. If true, the link is remembered.
+    /// Connects to the server in a link. The flag indicates whether to save the link.
     SignIn(PageAddress, bool),
-    /// Tries a link from the welcome screen.
+    /// Tries to connect using a link entered on the welcome screen.
     Connect(PageAddress),
     /// Signs out of this server and deletes the local copies of its documents.
     SignOut(PageAddress),
     /// The user changed their name.
     Renamed(String),
-    /// A document that was closed or denied is in the trash.
+    /// Reports that a document was closed, or access to it was denied, because it is in the trash.
     Trashed(DocumentId, TrashStatus),
     /// Shows the user a notice.
     Notice(String),
@@ -169,7 +170,7 @@ pub enum AppMsg {
     Comment,
     /// A message for the open page.
     ToPage(PageInput),
-    /// A message from the page with this opening id.
+    /// A message from the page with the given `OpenRequestId`.
     FromPage(u64, PageOutput),
     /// The user typed a character that no widget handled.
     LostKey,
@@ -325,7 +326,7 @@ impl App {
         GtkWindowExt::set_focus(root, gtk::Widget::NONE);
     }
 
-    /// Keeps the current document open when the new one fails.
+    /// Keeps the current document open if the new document fails to open.
     fn keep_page(&mut self) {
         self.is_creating = false;
         self.window.discard_type_ahead();

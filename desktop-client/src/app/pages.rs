@@ -16,9 +16,9 @@ use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
 use crate::session::collaborator::Peer;
 use crate::session::limits::HIDDEN_PAGES_MAX;
-use crate::session::replica::{BrokenReplica, SheetReplica, TextReplica};
+use crate::session::replica::{CorruptReplicaError, SheetReplica, TextReplica};
 use crate::session::status::DocumentStatus;
-use crate::session::{DocumentEntry, DocumentHandle, OpeningId, SendError};
+use crate::session::{DocumentEntry, DocumentHandle, OpenRequestId, SendError};
 use crate::sheet::page::{SheetInit, SheetPage};
 use crate::text::{TextInit, TextPage};
 use crate::ui::comments::CommentTarget;
@@ -32,7 +32,7 @@ pub(super) struct OpenDocument {
     pub(super) other_roots: OtherRoots,
     pub(super) status: DocumentStatus,
     pub(super) peers: Vec<Peer>,
-    /// True if there is something to show.
+    /// True if the page has content to display.
     pub(super) ready: bool,
     /// True if the user can edit the page.
     pub(super) editable: bool,
@@ -88,7 +88,7 @@ impl App {
             previous.page.emit(PageInput::Peers(Vec::new()));
             self.hidden.insert(0, previous);
         }
-        // The session has one room per id, whatever its kind.
+        // The session has one room per document id, regardless of the document's kind.
         self.hidden.retain(|hidden| hidden.handle.document != id);
         self.hidden.truncate(HIDDEN_PAGES_MAX);
         self.release_closed_pages();
@@ -128,7 +128,7 @@ impl App {
         self.release_closed_pages();
     }
 
-    pub(super) fn handle_hidden_output(&mut self, page: OpeningId, output: PageOutput) {
+    pub(super) fn handle_hidden_output(&mut self, page: OpenRequestId, output: PageOutput) {
         match output {
             PageOutput::Notice(message) => self.window.toast(&message),
             PageOutput::Failed(_) => {
@@ -200,7 +200,7 @@ impl Page {
         handle: &DocumentHandle,
         locale: Locale,
         sender: &ComponentSender<App>,
-    ) -> Result<Page, BrokenReplica> {
+    ) -> Result<Page, CorruptReplicaError> {
         let (handle, opening_id) = (handle.clone(), handle.opening_id);
         let (to, from) = (sender.input_sender(), move |output| AppMsg::FromPage(opening_id, output));
         Ok(match handle.kind {

@@ -17,7 +17,7 @@ use crate::session::url::path_segment;
 use crate::ui::panel::PanelResult;
 use crate::ui::{cluster, dialogs, history, members, share, trash};
 
-/// A service-level dialog.
+/// A dialog that applies to the whole service rather than to one document.
 #[derive(Debug, Clone, Copy)]
 #[expect(missing_docs, reason = "the names are self-explanatory")]
 pub enum ServiceDialog {
@@ -62,7 +62,7 @@ impl App {
         }
     }
 
-    /// Without an id, applies to the open document.
+    /// Runs an action on the given document, or on the open document if no id is given.
     pub(super) fn run_document_action(
         &self,
         ask: DocumentAction,

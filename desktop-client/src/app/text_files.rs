@@ -173,8 +173,8 @@ async fn prepare_for_print(
     in_background(flow).await?.map_err(error_message)
 }
 
-/// Fetches a document's images, ranges and charts. Any that the service does not return are reported as
-/// losses.
+/// Fetches a document's embedded images, ranges and charts. Any that the service does not return are reported
+/// as missing from the export.
 async fn fetch_embeds(
     handle: &DocumentHandle,
     title: &str,

@@ -16,7 +16,7 @@ use crate::session::SessionHandle;
 use crate::session::url::path_segment;
 
 impl App {
-    /// Checks whether a document that was closed or denied is in the trash.
+    /// Checks whether a document is in the trash after it was closed or access to it was denied.
     pub(super) fn check_trash(&self, id: DocumentId, sender: &ComponentSender<App>) {
         let Some(api) = self.session.as_ref().map(SessionHandle::api) else { return };
         let to = sender.input_sender().clone();
@@ -27,7 +27,7 @@ impl App {
         });
     }
 
-    /// Shows the page, unless the user has moved on or still has unsaved changes to copy.
+    /// Shows the trash notice, unless the user has navigated away or still has unsaved changes to copy.
     pub(super) fn show_trashed(
         &mut self,
         id: &DocumentId,

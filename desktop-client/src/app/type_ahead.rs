@@ -64,7 +64,7 @@ impl TypeAhead {
     pub(super) fn replay(self: &Rc<Self>) {
         self.is_waiting.set(false);
         if self.replayed.borrow().is_none() && self.replay_next().is_continue() {
-            // Each key has taken effect by the time GTK is idle again.
+            // By the time GTK is idle again, all replayed keystrokes have been processed.
             let own = Rc::clone(self);
             glib::idle_add_local(move || own.replay_next());
         }

@@ -1,4 +1,4 @@
-//! The local user: asking for their name, and showing it to collaborators.
+//! Prompts for the local user's name and shows it to collaborators.
 
 use adw::prelude::*;
 use hyper::Method;
@@ -26,7 +26,7 @@ const DEVICE: &str = "device";
 /// Set once the user has dismissed the prompt.
 const DISMISSED: &str = "name-prompt-dismissed";
 
-/// Adds the saved name, unless `--name` overrides it, and this computer's id.
+/// Restores this computer's device id and the saved user name. `--name` overrides the saved name.
 pub(super) fn restore(user: &Collaborator, flags: &DesktopArgs) -> Collaborator {
     let name = flags.name.clone().or_else(|| load(NAME)).unwrap_or_else(|| user.name.clone());
     let device = load(DEVICE).unwrap_or_else(|| {
@@ -58,7 +58,7 @@ impl App {
     /// Publishes the user's name in the open document, and asks for one if there is none yet.
     pub(super) fn introduce_user(&self) {
         let Some(open) = &self.open else { return };
-        // A busy session keeps the previous name.
+        // If the session is busy, the previous name stays in effect.
         let _ = open.handle.set_presence(USER, json!(self.user()));
         let Access { member, name, .. } = &open.status.access;
         let needs_name = match member {
@@ -72,7 +72,7 @@ impl App {
         self.show_peers();
     }
 
-    /// Shows everyone in the open document.
+    /// Shows all users who have the current document open.
     pub(super) fn show_peers(&self) {
         let Some(open) = &self.open else { return };
         let mut peers = open.peers.clone();
@@ -82,7 +82,8 @@ impl App {
         open.page.emit(PageInput::Peers(peers));
     }
 
-    /// The user as collaborators see them: a token's name and account take precedence.
+    /// Returns the local user as shown to collaborators. The name and account from the access token take
+    /// precedence.
     fn user(&self) -> Collaborator {
         let Some(open) = &self.open else { return self.person.clone() };
         let Access { name, user, .. } = &open.status.access;
@@ -107,13 +108,13 @@ impl App {
         });
     }
 
-    /// Starts using a new name.
+    /// Changes the local user's display name.
     pub(super) fn rename_user(&mut self, name: String, sender: &ComponentSender<App>) {
         store(NAME, &name);
         self.window.comments.set_name(&name);
         self.person.name = name;
         self.introduce_user();
-        // A member's connection keeps the name that it started with.
+        // For members, the display name is fixed when the connection is opened.
         if let Some(open) = self.open.as_ref().filter(|open| open.status.access.member.is_some()) {
             let (id, kind) = (open.handle.document.clone(), open.handle.kind);
             self.commit_input();

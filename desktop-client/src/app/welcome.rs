@@ -15,17 +15,17 @@ const HOST_COMMAND: &str = "rustidocs-server --data docs --listen 0.0.0.0:8080";
 const FORM_WIDTH_MAX: i32 = 480;
 
 /// The welcome screen.
-pub(super) struct Welcome {
+pub(super) struct WelcomePage {
     root: gtk::Box,
     field: gtk::Entry,
     status: gtk::Label,
-    /// The link being tried. It is not saved until its server responds.
+    /// The link for the current connection attempt. It is only saved once the server responds.
     pub(super) link: Option<PageAddress>,
 }
 
-impl Welcome {
+impl WelcomePage {
     /// Calls `on_connect` with the link that the user enters.
-    pub(super) fn new(on_connect: impl Fn(PageAddress) + Clone + 'static) -> Welcome {
+    pub(super) fn new(on_connect: impl Fn(PageAddress) + Clone + 'static) -> WelcomePage {
         let prompt = tr("Server address or invitation link");
         let field: gtk::Entry = named(prompt);
         field.set_placeholder_text(Some("https://docs.example.com"));
@@ -60,7 +60,7 @@ impl Welcome {
         let root = gtk::Box::new(gtk::Orientation::Vertical, 0);
         root.append(&adw::HeaderBar::builder().css_classes(["flat"]).build());
         root.append(&page);
-        Welcome { root, field, status, link: None }
+        WelcomePage { root, field, status, link: None }
     }
 
     pub(super) fn widget(&self) -> &gtk::Widget {

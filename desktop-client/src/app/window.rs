@@ -37,7 +37,8 @@ const PAGE: &str = "page";
 /// Minimum sidebar width in pixels.
 const SIDEBAR_WIDTH: i32 = 250;
 
-/// Minimum page width in pixels. If both do not fit, the sidebar overlays the page.
+/// Minimum page width in pixels. If the page and sidebar do not fit side by side, the sidebar overlays the
+/// page.
 const PAGE_WIDTH_MIN: i32 = 340;
 
 /// Maximum title length in characters. A longer title would push the buttons out of the header.

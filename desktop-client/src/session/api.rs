@@ -44,7 +44,7 @@ impl Api {
         changes
     }
 
-    /// Returns the JSON at a path.
+    /// Fetches a JSON response from the given path.
     ///
     /// # Errors
     ///
@@ -53,7 +53,7 @@ impl Api {
         self.call(Method::GET, path, Value::Null).await
     }
 
-    /// Returns one field of the JSON at a path.
+    /// Fetches a JSON response from the given path and returns one of its fields.
     ///
     /// # Errors
     ///
@@ -66,8 +66,8 @@ impl Api {
     ///
     /// # Errors
     ///
-    /// There is no document service, it is unreachable, it rejects the request, or the response has the wrong
-    /// shape.
+    /// Fails if the document service is not configured, is unreachable or rejects the request, or if the
+    /// response has an unexpected format.
     pub async fn call<T: DeserializeOwned>(
         &self,
         method: Method,
@@ -82,7 +82,7 @@ impl Api {
     ///
     /// # Errors
     ///
-    /// There is no document service, it is unreachable, or it rejects the request.
+    /// Fails if the document service is not configured, is unreachable or rejects the request.
     pub async fn bytes(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         let unsent = |error: SendError| DirectoryError::Unavailable(error.to_string());
         let (answer, answered) = oneshot::channel();

@@ -15,11 +15,11 @@ pub struct Caret {
 /// Another client with the document open.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Peer {
-    /// Its Yjs client id.
+    /// The peer's Yjs client id.
     pub client: u64,
-    /// That client's user.
+    /// The user behind this client.
     pub person: Collaborator,
-    /// The caret in a text document. `None` until there is one.
+    /// The peer's caret in a text document, or `None` if it has not been set yet.
     pub caret: Option<Caret>,
     /// The full awareness state. Spreadsheet pages read the cell selection from it.
     pub state: serde_json::Value,

@@ -52,7 +52,7 @@ mod tests {
     proptest! {
         /// Every client shows the same colors, with no repeats until the palette runs out.
         #[test]
-        fn all_users_see_same_colors(said in prop::collection::vec((any::<u64>(), 0..PALETTE.len()), 1..12)) {
+        fn user_colors_are_consistent_across_clients(said in prop::collection::vec((any::<u64>(), 0..PALETTE.len()), 1..12)) {
             let people: Vec<Peer> = said.iter().enumerate()
                 .map(|(n, (client, color))| peer(*client, &format!("person {n}"), PALETTE[*color])).collect();
             let mut seen: Vec<BTreeMap<String, String>> = Vec::new();

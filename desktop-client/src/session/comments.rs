@@ -1,5 +1,5 @@
-//! Comments on one server. Each command is queued in its own file until the service has saved it. Its id
-//! ensures that the service applies it once, even if two windows send it.
+//! Comment storage for one server. Each command is queued in a separate file until the service has saved it.
+//! Command ids ensure that the service applies each command only once, even if two windows send it.
 
 use std::cell::RefCell;
 use std::io;
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use hyper::Method;
 use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{
-    ChangedThread, Comment, CommentAction, CommentAnchor, CommentCommand, Thread, ThreadList, ThreadState,
+    Comment, CommentAction, CommentAnchor, CommentCommand, Thread, ThreadList, ThreadState, ThreadUpdate,
 };
 use rustidocs_runtime::time::now_ms;
 use rustidocs_runtime::{fs, rng};
@@ -29,21 +29,22 @@ const UNSENT_MAX: usize = 500;
 /// A command that the service has not saved yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingCommand {
-    /// The id of its document.
+    /// The id of the document that the command applies to.
     pub document: String,
     /// The command.
     pub command: CommentCommand,
-    /// Why the service rejected it. A rejected command is kept until the user decides what to do.
+    /// The reason the service rejected the command. A rejected command is kept until the user decides what to
+    /// do.
     pub refusal: Option<String>,
 }
 
 /// Access to a server's comments, and their local cache.
 #[derive(Debug)]
 pub struct CommentStore {
-    /// The service.
+    /// The client for the document service.
     pub api: Api,
     folder: StateDir,
-    /// Oldest first.
+    /// The pending commands, oldest first.
     unsent: RefCell<Vec<PendingCommand>>,
 }
 
@@ -53,12 +54,13 @@ impl PendingCommand {
         self.command.id.as_deref().unwrap_or_default()
     }
 
-    /// The id of its thread.
+    /// The id of the thread that the command applies to.
     pub fn thread(&self) -> &str {
         self.command.action.thread().unwrap_or(self.id())
     }
 
-    /// Applies its edit to these threads, or adds its comment with a timestamp of 0 if that is missing.
+    /// Applies this pending command to `threads`: either edits an existing comment or, if the comment is not
+    /// there yet, adds it with a timestamp of 0.
     pub fn merge_into(&self, threads: &mut Vec<Thread>) {
         let (id, Some(text)) = (self.id().to_owned(), self.command.action.text()) else { return };
         let author = Author { name: self.command.name.clone(), ..Author::default() };
@@ -107,7 +109,7 @@ impl CommentStore {
     ///
     /// # Errors
     ///
-    /// A message if too many commands are pending or the write fails.
+    /// Returns an error message if too many commands are pending or the write fails.
     pub fn push(&self, document: &DocumentId, name: &str, action: CommentAction) -> Result<(), String> {
         if self.unsent(document).len() >= UNSENT_MAX {
             return Err(tr("Too many unsent comments. Reconnect to add more.").to_owned());
@@ -126,7 +128,7 @@ impl CommentStore {
     pub async fn send_next(&self) -> Option<(PendingCommand, Result<Option<Thread>, String>)> {
         let next = self.unsent.borrow().iter().find(|it| it.refusal.is_none())?.clone();
         let outcome = match self.api.call(Method::POST, &address(&next.document), json!(next.command)).await {
-            Ok(ChangedThread { thread }) => {
+            Ok(ThreadUpdate { thread }) => {
                 self.discard(next.id());
                 Ok(thread)
             }
@@ -143,7 +145,7 @@ impl CommentStore {
     pub fn set_rejection(&self, id: &str, refusal: Option<String>) {
         if let Some(unsent) = self.unsent.borrow_mut().iter_mut().find(|it| it.id() == id) {
             unsent.refusal = refusal;
-            // If this fails, the next run sends the command again.
+            // If this fails, the command is resent the next time the app starts.
             let _ = replace(&self.path(id), &json!(unsent).to_string(), true);
         }
     }
@@ -169,7 +171,7 @@ impl CommentStore {
         let (name, known) = (path_segment(name), path_segment(known));
         let path = format!("{}?places=false&name={name}&known={known}", address(document.as_str()));
         let (list, file): (ThreadList, _) = (self.api.get(&path).await?, self.folder.threads_path(document));
-        // If this fails, an offline start just shows fewer comments.
+        // If caching fails, the app just shows fewer comments when started offline.
         let _ = match &list.threads {
             Some(threads) if threads.is_empty() => fs::remove_file(file),
             Some(threads) => replace(&file, &serde_json::to_string(threads).unwrap_or_default(), false),

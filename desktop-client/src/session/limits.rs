@@ -1,4 +1,5 @@
-//! Session limits, named with the unit last. Limits shared by both ends of a socket are in `shared::limits`.
+//! Session limits. Constant names end with their unit. Limits shared by the client and server are in
+//! `shared::limits`.
 
 use rustidocs_runtime::time::Duration;
 use shared::limits::{DOCUMENT_BYTES_MAX, MESSAGE_BYTES_MAX};
@@ -10,7 +11,7 @@ pub const PENDING_ENTRIES_MAX: usize = 8_192;
 /// [`SEND_DEADLINE`].
 pub const PENDING_MERGE_BYTES_MAX: usize = 128 * 1024;
 
-/// Maximum size of unsaved edits, in bytes. Beyond this the room accepts no more.
+/// Maximum total size of unsaved edits, in bytes. The room rejects new edits beyond this limit.
 pub const PENDING_BYTES_MAX: usize = DOCUMENT_BYTES_MAX;
 
 /// Size in bytes at which a journal is rewritten with only the pending edits.
@@ -73,7 +74,7 @@ pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
 /// Delay before reconnecting to a server that rejects our edits. Someone may free up space in the meantime.
 pub const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
-/// Timeout for writing one frame to the socket. A silent connection is closed sooner.
+/// Timeout for writing one frame to the socket. A connection that receives no data times out sooner.
 pub const SEND_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Timeout for closing a connection cleanly.
@@ -82,7 +83,8 @@ pub const LINK_CLOSE_DEADLINE: Duration = Duration::from_millis(300);
 /// Timeout for a document list response, and for each subsequent chunk.
 pub const DIRECTORY_DEADLINE: Duration = Duration::from_secs(5);
 
-/// Timeout for a file upload, until the response starts. The service times out first.
+/// Timeout from the start of a file upload to the start of the response. The service's own timeout is
+/// shorter.
 pub const FILE_DEADLINE: Duration = Duration::from_secs(150);
 
 /// Timeout for a search, which may read every title.
@@ -97,10 +99,11 @@ pub const DIRECTORY_DOCUMENTS_MAX: usize = 1_000;
 /// Maximum service response size in bytes. A version diff contains two copies of the text.
 pub const DIRECTORY_ANSWER_BYTES_MAX: usize = 4 * DOCUMENT_BYTES_MAX;
 
-/// How long a closed window keeps trying to save its last edits. The rest stay in the journal.
+/// How long the session keeps trying to save pending edits after the window closes. Any still unsaved remain
+/// in the journal.
 pub const CLOSE_DEADLINE: Duration = Duration::from_millis(1_500);
 
-/// Minimum interval between listings of a document's other roots.
+/// Minimum interval between scans for a document's extra Yjs root types.
 pub const OTHER_ROOTS_WAIT_MS: u64 = 2_000;
 
 /// Delay between a document change and the next write of its local copy.

@@ -1,8 +1,8 @@
 //! Events from the session to the UI: a single batch that grows until the UI takes it.
 //!
-//! The session wakes the UI at most once per [`BATCH_WAIT`], and only after the previous batch was taken, so
-//! a busy document costs one wakeup per frame. A stuck UI costs the session nothing: updates are merged, and
-//! everything else keeps only its latest state.
+//! The session wakes the UI at most once per [`BATCH_WAIT`], and only after the previous batch was consumed,
+//! so a busy document causes one wakeup per frame. A stalled UI does not burden the session: updates are
+//! merged, and for all other events only the latest value is kept.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,11 +25,11 @@ use super::status::DocumentStatus;
 /// Maximum number of queued notices. More would just be noise.
 const NOTICES_MAX: usize = 8;
 
-/// Identifies one opening of a document in a window, so that late events from an earlier opening can be
-/// recognized.
-pub type OpeningId = u64;
+/// An id assigned each time a window opens a document. Used to detect stale events from when the document was
+/// previously open.
+pub type OpenRequestId = u64;
 
-/// Events that the UI has not taken yet.
+/// Events that the UI has not consumed yet.
 #[derive(Debug, Default)]
 pub struct EventBatch {
     /// Events for the open document.
@@ -49,19 +49,19 @@ pub struct EventBatch {
 /// Changes to the open document since the last batch.
 #[derive(Debug, Default)]
 pub struct DocumentEvents {
-    /// The opening id of the page these events are for.
-    pub opening_id: OpeningId,
+    /// The [`OpenRequestId`] of the page that these events belong to.
+    pub opening_id: OpenRequestId,
     /// Remote updates, in arrival order.
     pub updates: Vec<Bytes>,
-    /// True when there is something to show: the local copy or the server's state.
+    /// True once there is content to display, from either the local copy or the server.
     pub ready: bool,
     /// The other users in the document, if anything about them changed.
     pub peers: Option<Vec<Peer>>,
-    /// The document's data other than its text or sheets, if it may have changed.
+    /// The document's Yjs root types other than its text or sheets. Only set if they may have changed.
     pub other_roots: Option<OtherRoots>,
     /// The latest connection and save status.
     pub status: Option<DocumentStatus>,
-    /// If set, why the page must close.
+    /// The reason the page must close, if any.
     pub closed: Option<UserNotice>,
 }
 
@@ -74,8 +74,8 @@ pub struct Mailbox {
 #[derive(Debug, Default)]
 struct Shared {
     batch: Mutex<Option<EventBatch>>,
-    /// Each page's events. Those of a hidden page wait here until it is shown again.
-    documents: Mutex<BTreeMap<OpeningId, DocumentEvents>>,
+    /// Pending events for each page. A hidden page's events are buffered until the page is shown again.
+    documents: Mutex<BTreeMap<OpenRequestId, DocumentEvents>>,
     news: Notify,
 }
 
@@ -89,7 +89,7 @@ impl Mailbox {
         Mailbox { shared: Arc::default() }
     }
 
-    /// Adds to the batch. If it was empty, the UI is woken shortly.
+    /// Adds an event to the batch. If the batch was empty, schedules a UI wakeup.
     pub fn post(&self, add: impl FnOnce(&mut EventBatch)) {
         let mut batch = self.shared.batch.lock();
         let is_new = batch.is_none();
@@ -100,8 +100,8 @@ impl Mailbox {
         }
     }
 
-    /// Adds to a document's events.
-    pub fn post_document(&self, opening_id: OpeningId, add: impl FnOnce(&mut DocumentEvents)) {
+    /// Adds an event for a document.
+    pub fn post_document(&self, opening_id: OpenRequestId, add: impl FnOnce(&mut DocumentEvents)) {
         self.post(|_| {
             let mut documents = self.shared.documents.lock();
             let news = documents.entry(opening_id).or_default();
@@ -121,13 +121,13 @@ impl Mailbox {
     }
 
     /// Takes everything posted for the window and the page it shows. Called by the UI.
-    pub fn take(&self, shown: OpeningId) -> EventBatch {
+    pub fn take(&self, shown: OpenRequestId) -> EventBatch {
         let batch = self.shared.batch.lock().take().unwrap_or_default();
         EventBatch { document: self.shared.documents.lock().remove(&shown), ..batch }
     }
 
-    /// Discards the events of all other pages.
-    pub fn retain(&self, pages: &[OpeningId]) {
+    /// Discards the events of every page that is not in `pages`.
+    pub fn retain(&self, pages: &[OpenRequestId]) {
         self.shared.documents.lock().retain(|id, _| pages.contains(id));
     }
 
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn events_wait_for_their_own_page() {
+    fn events_are_buffered_until_their_page_is_shown() {
         let mailbox = Mailbox::new();
         mailbox.post_document(1, |news| news.ready = true);
         mailbox.post_document(2, |news| news.updates.push(Bytes::from_static(b"b")));

@@ -1,4 +1,4 @@
-//! Everything between a page and the servers. It does not use GTK, so all of it is tested without a display.
+//! The layer between pages and servers. It does not depend on GTK, so it can be tested without a display.
 //!
 //! Each window has one session: a thread with its own runtime. Pages submit edits to it, and events come back
 //! in batches, at most one per frame.
@@ -67,7 +67,7 @@ pub use directory::{DirectoryError, DirectoryRequest, DocumentEntry, ListFilter,
 use journal::StateDir;
 use limits::EDIT_QUEUE_MAX;
 use mailbox::Mailbox;
-pub use mailbox::{DocumentEvents, EventBatch, OpeningId};
+pub use mailbox::{DocumentEvents, EventBatch, OpenRequestId};
 use room::driver::{RoomCommand, RoomContext, RoomOptions, random_client};
 pub use server::ServerAddress;
 use worker::{SessionCommand, Worker};
@@ -91,9 +91,9 @@ pub struct SessionHandle {
     commands: mpsc::Sender<SessionCommand>,
     mailbox: Mailbox,
     thread: Option<Thread>,
-    last_opening_id: OpeningId,
-    /// The page whose events the window takes.
-    shown: OpeningId,
+    last_opening_id: OpenRequestId,
+    /// The currently visible page, whose events are delivered to the window.
+    shown: OpenRequestId,
 }
 
 /// An error sending a command to the session, with a user-facing message.
@@ -110,12 +110,12 @@ pub enum SendError {
 /// A page's handle to its open document.
 #[derive(Debug, Clone)]
 pub struct DocumentHandle {
-    /// Its id.
+    /// The document id.
     pub document: DocumentId,
     /// Text document or spreadsheet.
     pub kind: DocumentKind,
-    /// The opening id. Events with a different id are not for this page.
-    pub opening_id: OpeningId,
+    /// This page's [`OpenRequestId`]. Events with a different id belong to another page.
+    pub opening_id: OpenRequestId,
     /// The Yjs client id for the page's replica.
     pub client: ClientId,
     commands: mpsc::Sender<SessionCommand>,
@@ -145,8 +145,8 @@ impl SessionHandle {
         Ok(SessionHandle { commands, mailbox, thread: Some(thread), last_opening_id: 0, shown: 0 })
     }
 
-    /// Opens a document. The previous one is hidden: it disconnects once its edits are saved. With
-    /// `make`, a missing document is created once connected.
+    /// Opens a document. The previous document is hidden, and disconnects once its edits are saved. If `make`
+    /// is true and the document does not exist, it is created after connecting.
     ///
     /// # Errors
     ///
@@ -178,10 +178,10 @@ impl SessionHandle {
         Ok(())
     }
 
-    /// Closes the documents of all other pages, once their edits are saved.
-    pub fn retain(&self, pages: Vec<OpeningId>) {
+    /// Closes the documents of all pages that are not in `pages`, once their edits are saved.
+    pub fn retain(&self, pages: Vec<OpenRequestId>) {
         self.mailbox.retain(&pages);
-        // A busy session closes them on the next call.
+        // If the session is busy, the documents are closed on the next call.
         let _ = self.send(SessionCommand::Retain(pages));
     }
 
@@ -203,7 +203,7 @@ impl SessionHandle {
         self.send(SessionCommand::Search(wanted))
     }
 
-    /// Returns the handle for other requests.
+    /// Returns a handle for sending other requests to the document service.
     pub fn api(&self) -> Api {
         Api(self.commands.clone())
     }
@@ -213,10 +213,11 @@ impl SessionHandle {
         self.mailbox.take(self.shown)
     }
 
-    /// Shuts down the session and joins its thread, which briefly tries to save the last edits. The rest stay
-    /// in the journal.
+    /// Shuts down the session and joins its thread, which briefly tries to save pending edits. Any still
+    /// unsaved remain in the journal.
     pub fn close(mut self) {
-        // The thread keeps receiving until this command, so this blocks only while the queue is full.
+        // The thread keeps draining the queue until it receives this command, so this call only blocks while
+        // the queue is full.
         let _ = self.commands.blocking_send(SessionCommand::Shutdown);
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
@@ -234,7 +235,7 @@ impl DocumentHandle {
         DocumentHandle {
             document,
             kind: DocumentKind::Text,
-            opening_id: OpeningId::MAX,
+            opening_id: OpenRequestId::MAX,
             client: random_client(),
             commands,
         }
@@ -264,7 +265,8 @@ impl DocumentHandle {
         self.send(RoomCommand::Presence(field, value))
     }
 
-    /// Clears the document's other roots. The page receives the resulting edit as an event.
+    /// Clears all Yjs root types other than the document's text or sheets. The page receives the resulting
+    /// edit as an event.
     ///
     /// # Errors
     ///

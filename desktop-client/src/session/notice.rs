@@ -5,7 +5,7 @@ use crate::i18n::{msgid, tr_dynamic};
 /// Shown when the user tries to change the document list while offline.
 pub const NEEDS_CONNECTION: &str = msgid("This action isn’t available offline. Reconnect and try again.");
 
-/// One sentence for a toast or a page.
+/// A one-sentence message to display in a toast or on a page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UserNotice {
     /// The message.

@@ -19,8 +19,9 @@ pub struct LocalEdit {
 
 /// The queue of edits that are not *saved* yet, oldest first.
 ///
-/// Its length is bounded: the many small edits from a long time offline are merged into a few larger ones.
-/// The room limits its size by accepting no more edits at [`super::limits::PENDING_BYTES_MAX`].
+/// The number of entries is bounded, because the many small edits that accumulate while offline are merged
+/// into a few larger ones. The total size is bounded too, because the room rejects new edits once it reaches
+/// [`super::limits::PENDING_BYTES_MAX`].
 #[derive(Debug, Default)]
 pub struct PendingEdits {
     edits: VecDeque<LocalEdit>,
@@ -29,7 +30,7 @@ pub struct PendingEdits {
 }
 
 impl PendingEdits {
-    /// Adds an edit and numbers it.
+    /// Adds an edit and assigns it a sequence number.
     pub fn push(&mut self, update: Bytes) -> &LocalEdit {
         if self.edits.len() >= PENDING_ENTRIES_MAX {
             self.merge();
@@ -40,8 +41,8 @@ impl PendingEdits {
         &self.edits[self.edits.len() - 1]
     }
 
-    /// Removes every edit up to this number. Merged edits are only removed together. Returns true if any were
-    /// removed.
+    /// Removes all edits up to the given sequence number. A merged entry is only removed as a whole. Returns
+    /// true if any edits were removed.
     pub fn mark_saved_through(&mut self, number: u64) -> bool {
         let before = self.edits.len();
         while let Some(edit) = self.edits.front().filter(|edit| edit.last <= number) {
@@ -56,7 +57,7 @@ impl PendingEdits {
         self.edits.iter()
     }
 
-    /// The edits after this number.
+    /// Returns the edits after the given sequence number.
     pub fn after(&self, number: u64) -> impl Iterator<Item = &LocalEdit> {
         let start = self.edits.partition_point(|edit| edit.last <= number);
         self.edits.range(start..)
@@ -175,8 +176,8 @@ mod tests {
     }
 
     proptest! {
-        /// Compares the queue with a list of numbers: exactly the edits after the last *saved* one remain, in
-        /// order.
+        /// Checks the queue against a simple list of sequence numbers. Only the edits after the last *saved*
+        /// one must remain, in order.
         #[test]
         fn only_saved_edits_are_trimmed(steps in prop::collection::vec(prop_oneof![Just(None), (0u64..60).prop_map(Some)], 0..80)) {
             let update = typing_updates(1).remove(0);

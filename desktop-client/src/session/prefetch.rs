@@ -15,11 +15,11 @@ use super::room::driver::RoomContext;
 use super::url::path_segment;
 use super::{Body, DirectoryError, DocumentEntry, ListFilter};
 
-/// The views whose documents are downloaded, each with its document limit.
+/// The list views to prefetch, each with the maximum number of documents to download.
 const VIEWS: [(DocumentListView, usize); 2] =
     [(DocumentListView::Starred, 100), (DocumentListView::Recent, 20)];
 
-/// The minimum time between two passes. The list changes with every save.
+/// Minimum interval between prefetch passes. Needed because the document list changes with every save.
 const PASS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The minimum time between two downloads of one document.
@@ -30,7 +30,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
 pub(super) struct Prefetcher {
     /// Notified after the document list is fetched.
     pub(super) listed: Notify,
-    /// The documents that this session has opened. Their rooms maintain their copies.
+    /// The documents that this session has opened. Their local copies are kept up to date by their rooms.
     pub(super) opened: Mutex<BTreeSet<DocumentId>>,
 }
 

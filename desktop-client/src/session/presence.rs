@@ -109,12 +109,13 @@ impl RoomPresence {
     pub fn leave_message(&mut self, now_ms: u64) -> Vec<u8> {
         self.unsaid = false;
         let message = self.awareness.set(self.own, None, now_ms);
-        // An entry without a state expires, but the user needs its clock to return.
+        // Awareness entries without a state expire. Keep this one alive, because its clock is needed when the
+        // user returns.
         self.awareness.set(self.own, Some("{}".to_owned()), now_ms);
         message
     }
 
-    /// The peers, if anything about them changed since the last call.
+    /// Returns the peer list if it has changed since the last call.
     pub fn take_peers(&mut self) -> Option<Vec<Peer>> {
         std::mem::take(&mut self.changed).then(|| self.peers())
     }
@@ -148,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn peers_see_each_other_and_latest_carets() {
+    fn peers_see_each_others_presence_and_carets() {
         let (mut ana, mut ben) = (ana(), RoomPresence::new(2, &Collaborator::new("Ben", Some("#112233"))));
         ana.receive(&ben.message(0).unwrap(), 0);
         let peers = ana.take_peers().unwrap();

@@ -6,8 +6,8 @@
 /// Milliseconds after the last edit before saving counts as settled.
 const SETTLED_AFTER_MS: u64 = 500;
 
-/// Milliseconds without an acknowledgment before saving counts as late and the status bar shows the number of
-/// unsaved changes. A disk synced every second responds sooner.
+/// Milliseconds without an acknowledgment before saving is considered slow and the status bar shows the
+/// number of unsaved changes. A server that fsyncs once per second responds within this time.
 const LATE_AFTER_MS: u64 = 3_000;
 
 /// Save progress.
@@ -37,12 +37,13 @@ impl SaveTracker {
         self.waits_since_ms.get_or_insert(now_ms);
     }
 
-    /// Records an acknowledgment or a new connection. `unsaved` is true if more are expected.
+    /// Records an acknowledgment or a new connection. `unsaved` is true if some edits are still
+    /// unacknowledged.
     pub fn record_ack(&mut self, unsaved: bool, now_ms: u64) {
         self.waits_since_ms = unsaved.then_some(now_ms);
     }
 
-    /// The progress at this time.
+    /// Returns the save progress at the given time.
     pub fn progress(&self, unsaved: bool, now_ms: u64) -> SaveProgress {
         let (settles, late) = (self.settles_at_ms(), self.late_at_ms());
         match unsaved {
@@ -52,7 +53,7 @@ impl SaveTracker {
         }
     }
 
-    /// The next time at which [`SaveTracker::progress`] changes without another event.
+    /// Returns when [`SaveTracker::progress`] will next change if no other event occurs.
     pub fn changes_at_ms(&self, unsaved: bool, now_ms: u64) -> Option<u64> {
         let change = if unsaved { self.late_at_ms() } else { self.settles_at_ms() };
         change.filter(|at| *at > now_ms)

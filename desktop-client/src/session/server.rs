@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use rustidocs_runtime::client::config::BadUrl;
+use rustidocs_runtime::client::config::ParseUrlError;
 use rustidocs_runtime::client::{ClientConfig, Encryption};
 use serde_json::Value;
 use shared::names::DocumentId;
@@ -21,7 +21,7 @@ pub enum ServerAddress {
     Service {
         /// `host:port`.
         authority: String,
-        /// The path under which a proxy serves the service, such as `/docs`. Usually empty.
+        /// The path prefix if the service is behind a proxy, such as `/docs`. Usually empty.
         prefix: String,
         /// Set if the connections are encrypted.
         encryption: Option<Encryption>,
@@ -196,9 +196,9 @@ impl fmt::Display for ServerAddress {
     }
 }
 
-fn encryption_error(bad: BadUrl) -> ServerAddressError {
+fn encryption_error(bad: ParseUrlError) -> ServerAddressError {
     match bad {
-        BadUrl::Encryption(_) => ServerAddressError::Encryption(bad.to_string()),
+        ParseUrlError::Encryption(_) => ServerAddressError::Encryption(bad.to_string()),
         _ => ServerAddressError::Authority,
     }
 }

@@ -18,9 +18,10 @@ const LAST: &str = "last.json";
 /// The last opened document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastDocument {
-    /// Its id.
+    /// The document id.
     pub document: String,
-    /// The caret or cell selection, in the format sent to peers, so it tracks their edits.
+    /// The caret or cell selection. It is stored in the format sent to peers, so it stays valid across remote
+    /// edits.
     pub place: Option<Value>,
 }
 
@@ -78,7 +79,7 @@ impl StartupCache {
         }
     }
 
-    /// Also removes local document copies, for sign-out. Unsaved edits are kept.
+    /// Clears the cache and removes local document copies on sign-out. Unsaved edits are kept.
     pub fn clear_all(&mut self) {
         self.clear_list();
         self.folder.remove_copies();

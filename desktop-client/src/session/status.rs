@@ -5,7 +5,7 @@ use rustidocs_document::users::{Access, AccessRole};
 use super::saving::SaveProgress;
 use crate::i18n::{msgid, tr, trn};
 
-/// Appended to the reason that changes cannot be saved. The web app uses the same wording.
+/// Appended to the message that explains why changes cannot be saved. The web app uses the same wording.
 const COPY: &str = msgid("Your latest changes weren’t saved. To keep them, copy them to another document.");
 
 /// The state of a document's connection.
@@ -27,9 +27,9 @@ pub struct DocumentStatus {
     pub connection: ConnectionStatus,
     /// Number of local changes not yet *saved* (on disk and on a replica).
     pub unsaved: u64,
-    /// Their save progress.
+    /// The progress of saving local changes.
     pub progress: SaveProgress,
-    /// True if the server rejects them.
+    /// True if the server is rejecting the local changes.
     pub refused: bool,
     /// True if the unsaved changes are also on the local disk. False only if writing them failed.
     pub kept: bool,

@@ -33,7 +33,8 @@ impl PageAddress {
         Some(PageAddress { server: format!("{origin}{prefix}{query}"), document, token })
     }
 
-    /// Parses what a user typed, which may lack a scheme. Only this computer defaults to plain HTTP.
+    /// Parses an address typed by the user, which may omit the scheme. Only localhost addresses default to
+    /// plain HTTP.
     pub fn from_input(text: &str) -> Option<PageAddress> {
         let text = text.trim();
         if text.contains("://") {
@@ -56,7 +57,7 @@ impl PageAddress {
         self.token.as_deref()?.strip_prefix("join=")
     }
 
-    /// Returns true if both point to the same service, however it is spelled.
+    /// Returns true if both addresses refer to the same service, even if they are written differently.
     pub fn is_same_server(&self, other: &PageAddress) -> bool {
         let name =
             |page: &PageAddress| page.server.parse::<ServerAddress>().ok().map(|server| server.to_string());

@@ -13,7 +13,7 @@ use super::api::ApiCall;
 use super::changes::{ChangeTopic, watch};
 use super::directory::{Directory, DirectoryError, DirectoryRequest, ListFilter};
 use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
-use super::mailbox::{Mailbox, OpeningId};
+use super::mailbox::{Mailbox, OpenRequestId};
 use super::notice::{NEEDS_CONNECTION, UserNotice};
 use super::prefetch::Prefetcher;
 use super::room::driver::{Driver, RoomCommand, RoomContext, RoomOptions, random_client};
@@ -28,11 +28,11 @@ pub(super) enum SessionCommand {
     /// Opens a document on a page, and hides the previous one.
     Open(RoomOptions),
     /// Returns to a hidden page.
-    Show(OpeningId),
-    /// Closes the rooms of all other pages.
-    Retain(Vec<OpeningId>),
-    /// A command from the page with this opening id.
-    Room(OpeningId, RoomCommand),
+    Show(OpenRequestId),
+    /// Closes the rooms of all pages except the listed ones.
+    Retain(Vec<OpenRequestId>),
+    /// A command from the page with the given [`OpenRequestId`].
+    Room(OpenRequestId, RoomCommand),
     /// A document list request.
     Directory(DirectoryRequest),
     /// A search across all documents. Supersedes the previous one.
@@ -46,7 +46,7 @@ pub(super) enum SessionCommand {
 }
 
 struct OpenRoom {
-    opening_id: OpeningId,
+    opening_id: OpenRequestId,
     commands: mpsc::Sender<RoomCommand>,
     task: JoinHandle<()>,
 }
@@ -57,7 +57,7 @@ pub(super) struct Worker {
     rooms: BTreeMap<DocumentId, OpenRoom>,
     /// The sidebar's view and search.
     search: ListFilter,
-    /// The tasks that fetch the list and run that search. At most one of each.
+    /// The tasks that fetch the document list and run the sidebar search. At most one of each runs at a time.
     listing: Option<JoinHandle<()>>,
     searching: Option<JoinHandle<()>>,
     /// False if the list has changed since it was requested, or if that request failed.
@@ -87,7 +87,7 @@ impl Worker {
         let mailbox = self.context.mailbox.clone();
         let waker = task::spawn(async move { mailbox.wake(window).await });
         self.deliver_orphaned_edits();
-        // Without a service there are no stars and no recent documents.
+        // Starred and recent documents are only available with a document service.
         let prefetch = matches!(*self.context.directory, Directory::Service(_))
             .then(|| task::spawn(self.prefetcher.clone().run(self.context.clone())));
         let (changed, mut list_changes) = mpsc::channel(1);
@@ -139,14 +139,14 @@ impl Worker {
         self.start(opening);
     }
 
-    async fn show(&self, page: OpeningId) {
+    async fn show(&self, page: OpenRequestId) {
         for room in self.rooms.values() {
             let command = if room.opening_id == page { RoomCommand::Show } else { RoomCommand::Hide };
             let _ = room.commands.send(command).await;
         }
     }
 
-    async fn retain(&self, pages: &[OpeningId]) {
+    async fn retain(&self, pages: &[OpenRequestId]) {
         for room in self.rooms.values().filter(|room| !pages.contains(&room.opening_id)) {
             let _ = room.commands.send(RoomCommand::Drain).await;
         }
@@ -160,7 +160,7 @@ impl Worker {
         self.rooms.insert(document, OpenRoom { opening_id, commands, task });
     }
 
-    async fn forward(&mut self, opening_id: OpeningId, command: RoomCommand) {
+    async fn forward(&mut self, opening_id: OpenRequestId, command: RoomCommand) {
         if let Some(room) = self.rooms.values().find(|room| room.opening_id == opening_id) {
             let _ = room.commands.send(command).await;
         }
@@ -186,7 +186,7 @@ impl Worker {
             && !self.is_list_current.swap(true, Ordering::Relaxed)
         {
             let lister = self.list_fetcher();
-            // Views are refreshed too. Searches are not, because they cost more.
+            // List views are refreshed too. Search results are not, because searching is more expensive.
             let view =
                 Some(self.search.clone()).filter(|wanted| wanted.search.is_empty()).unwrap_or_default();
             self.listing = Some(task::spawn(async move { lister.list(view).await }));

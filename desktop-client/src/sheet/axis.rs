@@ -4,7 +4,8 @@ use std::ops::Range;
 
 /// A sheet's rows or columns, most of which have the same size.
 ///
-/// Offsets are found by binary search over the exceptions, so a million-row sheet costs nothing extra.
+/// Offsets are found by binary search over the entries with a custom size, so a million-row sheet has no
+/// extra cost.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Axis {
     count: usize,

@@ -13,10 +13,10 @@ use super::selection::Direction;
 /// Result of an edit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CellEditOutcome {
-    /// The text becomes the cell's new content. The selection moves in this direction, or stays.
+    /// Stores the text as the cell's new content and moves the selection in the given direction, if any.
     Commit(Option<Direction>),
-    /// An arrow key while typing over a cell. It points at a cell for the formula, or else acts as
-    /// [`CellEditOutcome::Commit`].
+    /// An arrow key was pressed while overwriting a cell. It selects a cell reference if the formula expects
+    /// one, and otherwise acts like [`CellEditOutcome::Commit`].
     Arrow {
         /// Direction of the key.
         way: Direction,
@@ -85,8 +85,8 @@ impl CellEditor {
         self.mode.get() != Mode::Idle
     }
 
-    /// Starts an in-cell edit. `typed` replaces the cell's content; without it, the existing content is
-    /// edited.
+    /// Starts an in-cell edit. If `typed` is given, it replaces the cell's content. Otherwise the existing
+    /// content is edited.
     pub fn begin(&self, typed: Option<&str>) {
         match typed {
             Some(typed) => {
@@ -100,8 +100,8 @@ impl CellEditor {
         self.entry.set_position(-1);
     }
 
-    /// Toggles the arrow keys between moving the caret and pointing at cells or committing, as F2 does in an
-    /// open cell.
+    /// Toggles whether the arrow keys move the caret, or instead select references or commit the edit. This
+    /// is what F2 does while editing a cell.
     pub fn toggle_arrow_mode(&self) {
         self.mode.set(if self.mode.get() == Mode::Replace { Mode::Change } else { Mode::Replace });
     }
@@ -122,8 +122,8 @@ impl CellEditor {
         self.root.set_visible(false);
     }
 
-    /// Calls `on_event` when the user ends an edit in the cell or formula bar. `take` sees each key first and
-    /// returns true if it has a special meaning.
+    /// Calls `on_event` when the user ends an edit in the cell or formula bar. Each key is first passed to
+    /// `take`, which returns true if it handled the key.
     pub fn connect_outcome(
         &self,
         bar: &gtk::Entry,

@@ -22,13 +22,13 @@ const DRAG_MIN: f64 = 4.0;
 /// User actions on a chart. Distances are horizontal and vertical, in pixels.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum ChartEvent {
-    /// Received keyboard focus.
+    /// The chart received keyboard focus.
     Focused,
-    /// Moves by one cell.
+    /// Moves the chart by one cell.
     Step(Direction),
-    /// Moves by this distance.
+    /// Moves the chart by the given distance.
     Move(f64, f64),
-    /// Grows by this distance.
+    /// Resizes the chart by the given amount.
     Grow(f64, f64),
     /// Edits the type, title or data range.
     Edit,
@@ -47,7 +47,7 @@ pub enum ChartEvent {
 /// A chart's displayed content.
 #[derive(Debug, Clone, Default)]
 pub enum ChartContent {
-    /// Nothing yet.
+    /// The chart has not been rendered yet.
     #[default]
     Nothing,
     /// The rendered image.
@@ -69,13 +69,14 @@ mod imp {
         pub(super) at: Cell<Position>,
         /// Width and height of the whole chart, in pixels.
         pub(super) size: Cell<(f64, f64)>,
-        /// Offset from that cell's corner, in pixels.
+        /// Offset from the corner of the anchor cell, in pixels.
         pub(super) offset: Cell<[u32; 2]>,
         /// True for an image or text box, which has no background or border.
         pub(super) is_bare: Cell<bool>,
         /// Amount clipped at the left and top, in pixels.
         pub(super) hidden: Cell<(f64, f64)>,
-        /// The current drag: whether it resizes rather than moves the chart, and its distance.
+        /// The drag in progress: a flag that is true for resizing and false for moving, and the distance
+        /// dragged.
         pub(super) drag: Cell<Option<(bool, f64, f64)>>,
         pub(super) on_event: RefCell<Option<OnEvent>>,
     }
@@ -316,7 +317,7 @@ fn add_controllers(view: &ChartView) {
         let cells = overlay.and_then(|overlay| overlay.child()).and_downcast::<gtk::ScrolledWindow>();
         let Some(cells) = cells else { return glib::Propagation::Proceed };
         for (adjustment, by) in [(cells.hadjustment(), across), (cells.vadjustment(), down)] {
-            // Use the same scroll step as over the cells.
+            // Use the same scroll step as the grid.
             adjustment.set_value(adjustment.value() + by * adjustment.page_size().powf(2.0 / 3.0));
         }
         glib::Propagation::Stop

@@ -15,7 +15,7 @@ use crate::ui::adaptive::wrap_box;
 /// The maximum length of a value on a button, in characters.
 const LABEL_CHARS_MAX: usize = 12;
 
-/// If a message gets fewer characters of space than this, its buttons wrap to the next line.
+/// Minimum width of a message, in characters. If less space is available, the buttons wrap to the next line.
 const SENTENCE_CHARS_MIN: i32 = 36;
 
 /// The height at which the list starts to scroll, in pixels.
@@ -34,8 +34,8 @@ pub(super) enum ConflictEvent {
 pub(super) struct ConflictBar {
     root: gtk::Box,
     title: gtk::Label,
-    /// Holds the buttons that resolve all conflicts. Hidden from viewers; the other buttons follow its
-    /// visibility.
+    /// Container for the buttons that resolve all conflicts. It is hidden for read-only users, and the
+    /// visibility of the other buttons is bound to it.
     bulk: adw::Bin,
     list: gtk::ScrolledWindow,
     shown: RefCell<Conflicts>,

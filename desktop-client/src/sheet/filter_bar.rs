@@ -39,7 +39,7 @@ impl FilterBar {
         &self.root
     }
 
-    /// Calls `again` or `all` when their buttons are pressed.
+    /// Connects the `again` and `all` callbacks to the buttons that reapply the filter and show all rows.
     pub(super) fn connect(&self, again: impl Fn() + 'static, all: impl Fn() + 'static) {
         self.again.connect_clicked(move |_| again());
         self.all.connect_clicked(move |_| all());

@@ -186,7 +186,8 @@ impl Form {
                     let values = self.values.iter().filter(move |(button, _)| button.is_active() == active);
                     values.map(|(_, value)| value.clone()).collect()
                 };
-                // Values added later are shown, unless the user first cleared all.
+                // Values added to the column later pass the filter, unless the user started by unchecking all
+                // values.
                 if !self.all.is_active() {
                     Some(TypedCondition::Values(with(true)))
                 } else if self.values.iter().all(|(button, _)| button.is_active()) {

@@ -21,7 +21,7 @@ const CONTENT_HINT: &str = msgid("Enter a value, or start a formula with =");
 pub struct FormulaBar {
     root: gtk::Box,
     name: gtk::Entry,
-    /// The active cell's name, retained while the user types another into the name box.
+    /// The active cell's address, retained while the user types a different address into the name box.
     active: Rc<RefCell<String>>,
     names: gtk::MenuButton,
     content: gtk::Entry,
@@ -74,7 +74,7 @@ impl FormulaBar {
         &self.root
     }
 
-    /// The button for the list of names.
+    /// Returns the button that opens the list of named ranges.
     pub fn names(&self) -> &gtk::MenuButton {
         &self.names
     }
@@ -103,7 +103,7 @@ impl FormulaBar {
         self.name.connect_activate(move |entry| go(entry.text().as_str()));
     }
 
-    /// Marks the content as a rejected formula, with the reason as its tooltip. `None` clears the mark.
+    /// Marks the content as an invalid formula and shows the reason in a tooltip. `None` clears the error.
     pub fn set_error(&self, why: Option<&str>) {
         match why {
             Some(why) => {

@@ -50,7 +50,7 @@ impl FunctionHelp {
         self.root.set_visible(!names.is_empty());
     }
 
-    /// Explains a function. The parameter for this argument is bold.
+    /// Shows help for a function, with the parameter for the given argument in bold.
     pub fn explain(&self, function: &Function, argument: usize) {
         self.clear();
         let Function { name, parameters, result, .. } = function;

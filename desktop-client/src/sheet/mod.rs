@@ -8,9 +8,9 @@
 //! - [`formula_bar`], [`cell_editor`]: show and edit a cell's content. [`function_help`]: name and argument
 //!   hints. `colors`: reference colors.
 //! - [`tools`]: the toolbar. `strokes`: cell borders.
-//! - [`replace_bar`]: replaces what the find bar finds. `conflict_bar`: lists conflicting edits.
+//! - [`replace_bar`]: replaces search matches. `conflict_bar`: lists conflicting edits.
 //! - `sort_dialog`, `filter_popover`, [`filter_bar`]: sort and filter options, and the filter status.
-//! - [`chart_view`]: a chart over the grid. [`chart_dialog`]: edits one.
+//! - [`chart_view`]: the chart widget that overlays the grid. [`chart_dialog`]: the chart editing dialog.
 //! - [`tabs`]: the sheet tabs. [`busy_indicator`]: the busy indicator.
 
 pub mod axis;

@@ -1,4 +1,4 @@
-//! The spreadsheet page: tabs, formula bar and grid around one binding.
+//! The spreadsheet page: the tabs, formula bar and grid, connected to the document by a single binding.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -203,7 +203,7 @@ impl SheetPage {
         self.binding.cursor()
     }
 
-    /// Returns the workbook's interface for comments.
+    /// Returns the workbook as a [`CommentTarget`] for the comments panel.
     pub fn subject(&self) -> Rc<dyn CommentTarget> {
         Rc::new(Rc::clone(&self.binding))
     }

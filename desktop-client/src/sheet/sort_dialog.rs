@@ -18,9 +18,9 @@ const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")]
 
 /// The table being sorted.
 pub(super) struct SortTable {
-    /// Its column names from the first row, and its column letters.
+    /// Two sets of column labels: the names from the first row, and the column letters.
     pub(super) names: [Vec<String>; 2],
-    /// Position of its first column.
+    /// Index of the table's first column.
     pub(super) first_col: usize,
     /// Index of the initially selected column.
     pub(super) chosen: usize,
@@ -129,7 +129,7 @@ impl SortKeyRows {
         keys.rows.borrow_mut().push((row, col, direction));
     }
 
-    /// Switches to the other set of column names.
+    /// Switches the column labels between header names and column letters.
     fn update_names(&self) {
         for (_, col, _) in self.rows.borrow().iter() {
             let chosen = col.selected();

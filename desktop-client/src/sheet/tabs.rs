@@ -27,11 +27,11 @@ pub enum TabEvent {
 /// A sheet's tab.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Tab {
-    /// Its name.
+    /// The sheet name.
     pub name: String,
-    /// The color under its name.
+    /// The tab color, shown under the name.
     pub color: Option<gtk::gdk::RGBA>,
-    /// True if it is hidden.
+    /// True if the sheet is hidden.
     pub hidden: bool,
 }
 

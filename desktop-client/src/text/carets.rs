@@ -71,7 +71,7 @@ impl Carets {
         unknown
     }
 
-    /// Returns true if a name is showing. It will disappear automatically.
+    /// Returns true if any name label is visible. Labels disappear automatically.
     pub(super) fn shows_names(&self) -> bool {
         self.carets.values().any(|caret| caret.moved.elapsed() < NAME_SHOWN)
     }
@@ -215,8 +215,8 @@ fn selection_rects(
     rectangles
 }
 
-/// A character's rectangle. Hidden markup has no height, so it uses that of the nearest character on its
-/// line.
+/// Returns a character's bounding rectangle. Hidden markup has no height, so the height of the nearest
+/// character on the same line is used instead.
 pub(super) fn location(view: &gtk::TextView, at: &gtk::TextIter) -> gdk::Rectangle {
     let own = view.iter_location(at);
     let (mut before, mut behind) = (*at, *at);

@@ -1,4 +1,4 @@
-//! Ben's caret in a document that Ana is viewing.
+//! Tests how Ben's remote caret is displayed in Ana's view.
 
 use serde_json::Value;
 

@@ -1,7 +1,7 @@
 //! Converts pasted HTML to Markdown, and adds HTML when copying.
 //!
-//! A paste inserts its plain text immediately, so there is no wait. The Markdown then replaces it as a
-//! separate undo step.
+//! Pasting inserts the plain text immediately so that the user does not have to wait. The converted Markdown
+//! then replaces it in a separate undo step.
 
 use std::rc::Rc;
 
@@ -10,7 +10,7 @@ use gtk::prelude::*;
 use gtk::{gio, glib};
 use hyper::Method;
 use relm4::gtk;
-use rustidocs_files::losses::Lost;
+use rustidocs_files::losses::LossKind;
 use rustidocs_files::process;
 use rustidocs_files::prose::{Notes, TextExport, pad_for_paste};
 use rustidocs_markdown::{SpanKind, spans};
@@ -82,7 +82,7 @@ pub(super) fn bind(
     view.add_controller(keys);
 }
 
-/// Copies the selection to the clipboard. Returns `None` to leave that to GTK.
+/// Copies the selection to the clipboard. Returns `None` to fall back to GTK's default behavior.
 fn copy(view: &DocumentView) -> Option<()> {
     let (start, end) = view.buffer().selection_bounds()?;
     let source = Some(view.buffer().text(&start, &end, true)).filter(|it| it.len() <= COPY_BYTES_MAX)?;
@@ -126,7 +126,7 @@ async fn paste(
     let pasted = words();
 
     let read = convert_html(&clipboard).await;
-    let mut lost = read.as_ref().map_or(0, |read| read.losses.count(Lost::Pictures));
+    let mut lost = read.as_ref().map_or(0, |read| read.losses.count(LossKind::Pictures));
     let note = read.as_ref().and_then(|read| read.notes.first());
     let path = format!("/documents/{}/pictures", path_segment(handle.document.as_str()));
     let pictures = read.iter().filter(|_| note.is_some()).flat_map(|read| read.pictures.values());

@@ -1,4 +1,5 @@
-//! Highlights commented text. Marks and tags move with the text, so keystrokes need no search.
+//! Highlights commented text. GTK marks and tags move with the text, so comments do not have to be located
+//! again after each keystroke.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,19 +22,19 @@ const COLORS: [gdk::RGBA; 2] =
 /// Width of the Comment button and a scrollbar, in pixels.
 const BUTTON_ROOM: i32 = 48;
 
-/// Space between the text column and that button.
+/// Space between the text column and the Comment button.
 const BUTTON_GAP: i32 = 8;
 
 struct CommentHighlights {
     view: gtk::TextView,
     input: Rc<BufferBinding>,
     tags: [gtk::TextTag; 2],
-    /// Start and end of each located thread, by id.
+    /// The start and end marks of each thread whose anchor was found, keyed by thread id.
     marks: RefCell<BTreeMap<String, [gtk::TextMark; 2]>>,
 }
 
 impl TextPage {
-    /// Returns the document's interface for comments.
+    /// Returns the document as a [`CommentTarget`] for the comments panel.
     pub fn subject(&self) -> Rc<dyn CommentTarget> {
         let tags = COLORS.map(|color| gtk::TextTag::builder().background_rgba(&color).build());
         tags.iter().for_each(|tag| _ = self.buffer.tag_table().add(tag));

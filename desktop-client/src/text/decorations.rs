@@ -19,7 +19,7 @@ const SHADE_OVERHANG: f32 = 10.0;
 #[derive(Debug, Clone)]
 pub(super) enum Decoration {
     Bullet(i32),
-    /// The number of a list item, which ends at this position.
+    /// An ordered list item's number, drawn so that it ends at the given position.
     Number(i32, u64),
     /// The checkbox over `[ ]`: true if the task is done.
     Task(i32, bool),
@@ -31,7 +31,7 @@ pub(super) enum Decoration {
     /// A figure below the line containing a position.
     Figure {
         at: i32,
-        /// Distance from its top to the bottom of the line, in pixels.
+        /// Distance from the top of the figure to the bottom of the line, in pixels.
         above: f32,
         drawing: Rc<Drawing>,
     },
@@ -138,7 +138,7 @@ impl Decoration {
     }
 }
 
-/// The task whose checkbox is at a point in the buffer: its position and whether it is done.
+/// Returns the position and checked state of the task whose checkbox is at the given buffer coordinates.
 pub(super) fn task_at(ornaments: &[Decoration], view: &gtk::TextView, x: i32, y: i32) -> Option<(i32, bool)> {
     let point = Point::new(x as f32, y as f32);
     ornaments.iter().find_map(|ornament| match *ornament {
@@ -149,7 +149,7 @@ pub(super) fn task_at(ornaments: &[Decoration], view: &gtk::TextView, x: i32, y:
     })
 }
 
-/// The index of the heading whose table of contents entry is at a point in the buffer.
+/// Returns the heading index for the table of contents entry at the given buffer coordinates.
 pub(super) fn heading_at(ornaments: &[Decoration], view: &gtk::TextView, x: i32, y: i32) -> Option<usize> {
     ornaments.iter().find_map(|ornament| {
         let Decoration::Figure { at, above, drawing } = ornament else { return None };
@@ -172,7 +172,7 @@ fn draw_number(view: &gtk::TextView, snapshot: &gtk::Snapshot, end: i32, number:
     let (layout, attributes) = (view.create_pango_layout(Some(&number.to_string())), pango::AttrList::new());
     TagStyle::Fixed.font().into_iter().for_each(|attribute| attributes.insert(attribute));
     layout.set_attributes(Some(&attributes));
-    // Use the color of the following dot and the baseline of the item's text.
+    // Use the color of the period after the number, and the baseline of the item's text.
     let color = view.buffer().iter_at_offset(end).tags().iter().rev().find_map(|tag| tag.foreground_rgba());
     let lower = (view.create_pango_layout(Some("0")).baseline() - layout.baseline()) / pango::SCALE;
     let (top, _) = view.line_yrange(&view.buffer().iter_at_offset(end));

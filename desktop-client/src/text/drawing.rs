@@ -39,10 +39,10 @@ enum TextColor {
     Link(usize),
 }
 
-/// A figure's positioned parts.
+/// A figure that has been laid out for drawing.
 #[derive(Debug, Default)]
 pub(super) struct Drawing {
-    /// The space it needs, in pixels.
+    /// The figure's height in pixels.
     pub(super) height: f32,
     picture: Option<(gdk::Texture, Rect)>,
     areas: Vec<(Rect, gdk::RGBA)>,
@@ -83,7 +83,7 @@ impl Drawing {
         drawing
     }
 
-    /// Draws it with its top-left corner at a point.
+    /// Draws the figure with its top-left corner at the given point.
     pub(super) fn draw(&self, view: &gtk::Widget, snapshot: &gtk::Snapshot, corner: &Point) {
         let style = view.style_context();
         snapshot.save();
@@ -136,7 +136,7 @@ impl Drawing {
         self.areas.push((Rect::new(0.0, 0.0, 2.0, self.height + 3.0), LINE));
     }
 
-    /// Adds the columns that fit. Returns false if some do not.
+    /// Adds as many columns as fit. Returns false if any were left out.
     fn add_cells(&mut self, view: &gtk::Widget, rows: &[Vec<ExcerptCell>], width: f32) -> bool {
         let cell = |cell: &ExcerptCell| {
             let bold = cell.bold.then(|| pango::AttrInt::new_weight(pango::Weight::Bold).into());

@@ -23,7 +23,7 @@ pub(super) struct EditHandle {
     is_markdown: Rc<Cell<bool>>,
 }
 
-/// A position that moves with the text while its content is pending.
+/// A position where content will be inserted later. It moves with the text in the meantime.
 pub(super) struct InsertionPoint(gtk::TextMark);
 
 impl EditHandle {
@@ -41,7 +41,8 @@ impl EditHandle {
         self.view.upgrade().filter(|view| view.is_editable() && self.is_markdown.get())
     }
 
-    /// Applies the edit that a rule produces for the text and selection. Returns false if there is none.
+    /// Runs an editing rule on the text and selection, and applies the resulting edit. Returns false if the
+    /// rule produces no edit.
     pub(super) fn apply(&self, rule: impl FnOnce(&str, Selection) -> Option<MarkdownEdit>) -> bool {
         let Some((view, input)) = self.editable_view().zip(self.input.upgrade()) else { return false };
         let (buffer, text) = (view.buffer(), input.text());
@@ -76,7 +77,7 @@ impl EditHandle {
         let toasts: adw::ToastOverlay =
             self.view.upgrade()?.ancestor(adw::ToastOverlay::static_type()).and_downcast()?;
         let toast = adw::Toast::new(&glib::markup_escape_text(words));
-        // Queue it normally. A higher priority has crashed the app on libadwaita 1.2.
+        // Use normal priority. High-priority toasts have crashed the app on libadwaita 1.2.
         toasts.add_toast(toast.clone());
         Some(toast)
     }

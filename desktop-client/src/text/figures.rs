@@ -1,5 +1,5 @@
-//! Figures drawn in place of their source: images, spreadsheet ranges and charts, and the table of contents.
-//! Those near the viewport are loaded and kept up to date.
+//! Figures that are rendered in place of their Markdown source: images, spreadsheet ranges, charts and the
+//! table of contents. Figures near the viewport are loaded and kept up to date.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
@@ -72,16 +72,17 @@ pub(super) struct Figures {
 
 struct CachedFigure {
     figure: Figure,
-    /// The response it was built from. An identical one is ignored.
+    /// The response that the figure was built from. Later identical responses are ignored.
     answer: Bytes,
-    /// True if it may be out of date because the service is not responding.
+    /// True if the figure may be out of date because the service is not responding.
     is_stale: bool,
     is_near: bool,
-    /// True if it has been requested since its workbook last changed.
+    /// True if the figure has been requested since its workbook last changed.
     is_current: bool,
-    /// The earliest time for the next request. `None` while one is in flight, or once an image has loaded.
+    /// The earliest time for the next request. `None` while a request is in flight, or once an image has
+    /// loaded.
     due: Option<Instant>,
-    /// Its layout, and the width it was computed for.
+    /// The figure's layout, and the width it was computed for.
     drawing: Option<(i32, Rc<Drawing>)>,
 }
 
@@ -139,7 +140,7 @@ impl Figures {
         Rc::clone(&known.drawing.get_or_insert_with(make).1)
     }
 
-    /// Loads the nearby figures that are due.
+    /// Loads the figures near the viewport that are due for a refresh.
     pub(super) fn load_due(self: &Rc<Self>) {
         self.watch_nearby();
         let now = Instant::now();
@@ -167,7 +168,8 @@ impl Figures {
         }
     }
 
-    /// Watches the nearby figures' workbooks. Each new watch starts with a notification.
+    /// Subscribes to changes in the workbooks used by figures near the viewport. Each new subscription fires
+    /// an initial notification.
     fn watch_nearby(self: &Rc<Self>) {
         let (known, mut watched) = (self.known.borrow(), self.watched.borrow_mut());
         // A hidden page catches up when it is shown again.
@@ -265,7 +267,7 @@ fn decode_image(file: &[u8], scale: i32) -> Option<(Pixels, [f32; 2])> {
     let (loader, factor) = (PixbufLoader::new(), Rc::new(Cell::new(1.0)));
     let (told, is_svg) = (Rc::clone(&factor), file.starts_with(b"<svg"));
     loader.connect_size_prepared(move |loader, width, height| {
-        // A photo may be rotated afterward.
+        // Use the shorter and longer sides, because a photo may be rotated after decoding.
         let (short, long) = (width.min(height) as f32, width.max(height) as f32);
         let fit = (COLUMN_WIDTH_MAX as f32 / short).min(2.0 * PICTURE_HEIGHT_MAX as f32 / long).min(1.0);
         told.set(if is_svg { fit * scale as f32 } else { (fit * scale as f32).min(1.0) });

@@ -23,7 +23,8 @@ pub(super) fn bars(
     let context = sourceview5::SearchContext::builder().buffer(buffer).settings(&settings).build();
     context.set_highlight(true);
     let bar = FindBar::new(tr("Find in document"));
-    let finder = Rc::new(Finder { view: view.clone(), context, settings, found: bar.count_label().clone() });
+    let finder =
+        Rc::new(TextSearch { view: view.clone(), context, settings, found: bar.count_label().clone() });
     finder.context.connect_occurrences_count_notify(glib::clone!(
         #[weak]
         finder,
@@ -48,14 +49,14 @@ pub(super) fn bars(
     (bar, replace)
 }
 
-struct Finder {
+struct TextSearch {
     view: DocumentView,
     context: sourceview5::SearchContext,
     settings: sourceview5::SearchSettings,
     found: gtk::Label,
 }
 
-impl Finder {
+impl TextSearch {
     fn handle_event(&self, event: FindEvent) {
         match event {
             FindEvent::Words(words) => {
@@ -86,7 +87,8 @@ impl Finder {
                 input.change(selected.map(|(start, end)| (start.offset()..end.offset(), &with[..])));
             }
             ReplaceEvent::All(with) => {
-                // Each match is one edit. The bar shows how many remain for the next click.
+                // Limit the number of replacements, since each is a separate edit. The find bar shows how
+                // many matches remain for the next click.
                 let all = std::iter::successors(from(&buffer.start_iter()), |(_, end, _)| from(end));
                 let found: Vec<_> =
                     all.take(TEXT_MATCHES_MAX).map(|it| it.0.offset()..it.1.offset()).collect();
@@ -96,7 +98,8 @@ impl Finder {
         self.go_to_match(true, true);
     }
 
-    /// Selects the next or previous match. With `here`, a match at the start of the selection counts too.
+    /// Selects the next or previous match. If `here` is true, the search includes a match at the start of the
+    /// selection.
     fn go_to_match(&self, forward: bool, here: bool) {
         let buffer = self.view.buffer();
         let (start, end) = buffer.selection_bounds().unwrap_or_else(|| {

@@ -1,5 +1,5 @@
-//! Inserts images by paste, drop or file chooser. The document changes only once the service has the image,
-//! so a failure leaves the text and selection untouched.
+//! Inserts images by pasting, drag and drop, or the file chooser. The document only changes after the upload
+//! succeeds, so a failure leaves the text and selection untouched.
 
 use std::pin::Pin;
 
@@ -72,8 +72,8 @@ pub(super) fn choose(editing: &EditHandle) {
     });
 }
 
-/// Returns false if the clipboard has no image. Text takes priority, because spreadsheet apps also offer
-/// cells as an image.
+/// Pastes an image, or returns false if the clipboard has none. Text takes priority, because spreadsheet apps
+/// also put copied cells on the clipboard as an image.
 fn paste(editing: &EditHandle, clipboard: &gdk::Clipboard) -> bool {
     let (formats, clipboard, editing) = (clipboard.formats(), clipboard.clone(), editing.clone());
     if formats.contain_mime_type("text/uri-list") {

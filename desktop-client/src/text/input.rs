@@ -22,7 +22,7 @@ use super::passage::{Passage, RestartPoint};
 use crate::session::DocumentHandle;
 use crate::session::collaborator::{Caret, Peer};
 use crate::session::outgoing::OutgoingEdits;
-use crate::session::replica::{BrokenReplica, TextReplica, UndoOutcome, ViewChange};
+use crate::session::replica::{CorruptReplicaError, TextReplica, UndoOutcome, ViewChange};
 
 /// A buffer and its replica, which always have the same text.
 pub(super) struct BufferBinding {
@@ -33,7 +33,7 @@ pub(super) struct BufferBinding {
     pub(super) outgoing: OutgoingEdits,
     restart: RestartPoint,
     edited: Box<dyn Fn()>,
-    /// True while the view hides table pipes, so typing must not break them.
+    /// True while the view hides the `|` delimiters of tables, in which case typing must not break them.
     pub(super) shows_grids: Cell<bool>,
     /// True while remote changes are being applied. The signals they trigger are not edits.
     applying: Cell<bool>,
@@ -102,7 +102,7 @@ impl BufferBinding {
         self.replica.borrow().text().clone()
     }
 
-    /// The passage around these characters.
+    /// Returns the [`Passage`] around the given character range.
     pub(super) fn passage(&self, chars: &Range<i32>) -> Passage {
         self.restart.passage(self.replica.borrow().text(), chars)
     }
@@ -153,7 +153,8 @@ impl BufferBinding {
         self.close_undo_group();
     }
 
-    /// Applies a command's changes as one undo step and one update, so that peers never see half of them.
+    /// Applies a command's changes as one undo step and one update, so that peers never see a partially
+    /// applied command.
     pub(super) fn run_command(&self, splices: &[Splice]) {
         if self.text().len_bytes() + splices.iter().map(|it| it.text.len()).sum::<usize>() > TEXT_BYTES_MAX {
             self.too_long.set(true);
@@ -246,7 +247,7 @@ impl BufferBinding {
         self.locate(peer.caret.as_ref()?)
     }
 
-    /// Resolves any caret.
+    /// Resolves a local or remote caret to its anchor and head offsets in the buffer.
     pub(super) fn locate(&self, caret: &Caret) -> Option<(i32, i32)> {
         let (anchor, head) = self.replica.borrow().resolve(caret)?;
         Some((offset(anchor), offset(head)))
@@ -276,7 +277,7 @@ impl BufferBinding {
         true
     }
 
-    /// Returns the text to insert instead of this one, if any.
+    /// Returns a normalized version of the inserted text, if it needs normalizing.
     fn normalize_insertion(&self, at: &gtk::TextIter, text: &str) -> Option<String> {
         if text.contains(['\r', '\u{2029}']) {
             // Documents always use LF, but pasted text may have other line endings.
@@ -299,7 +300,7 @@ impl BufferBinding {
         true
     }
 
-    fn submit(&self, update: Result<Option<Bytes>, BrokenReplica>) {
+    fn submit(&self, update: Result<Option<Bytes>, CorruptReplicaError>) {
         let Ok(Some(update)) = update else {
             self.failed.set(true);
             return;
@@ -307,7 +308,7 @@ impl BufferBinding {
         self.outgoing.push(update);
     }
 
-    fn show_undone(&self, undone: Result<UndoOutcome, BrokenReplica>) {
+    fn show_undone(&self, undone: Result<UndoOutcome, CorruptReplicaError>) {
         let Ok(undone) = undone else {
             self.failed.set(true);
             return;
@@ -346,8 +347,9 @@ impl BufferBinding {
             kept = kept.map(|caret| change.map(caret));
         }
         self.applying.set(false);
-        // GTK moves the caret past text inserted at its position. We keep it in front, so two users typing at
-        // the same spot get two intact words. Moving the caret would interrupt input method composition.
+        // GTK moves the caret past text inserted at its position. Keep the caret before the text instead, so
+        // that words typed by two users at the same position are not interleaved. Skip this during input
+        // method composition, which moving the caret would interrupt.
         let moved =
             carets.iter().zip(kept).any(|(mark, at)| position(self.buffer.iter_at_mark(mark).offset()) != at);
         if moved && !self.composing.get() {
@@ -357,7 +359,7 @@ impl BufferBinding {
     }
 }
 
-/// Replaces the characters that a buffer cannot hold, one for one.
+/// Replaces each character that a GTK buffer cannot hold with a single placeholder character.
 fn displayable(text: &str) -> String {
     text.replace(['\0', '\u{FFFC}'], "\u{FFFD}")
 }

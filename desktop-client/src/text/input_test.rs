@@ -1,4 +1,4 @@
-//! A buffer that Ana edits, and a copy that Ben edits remotely.
+//! Tests in which Ana edits a buffer while Ben edits a remote replica.
 
 use std::cell::Cell;
 
@@ -69,7 +69,7 @@ impl Fixture {
 }
 
 #[test]
-fn colliding_commands_are_repaired_for_all_users() {
+fn markup_from_conflicting_commands_is_repaired_for_all_users() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "- Title");
@@ -117,7 +117,7 @@ fn line_endings_are_normalized() {
 }
 
 #[test]
-fn unsupported_characters_are_replaced_one_for_one() {
+fn each_unsupported_character_is_replaced_with_one_placeholder() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.remote_splice(0, 0, "a\0b\u{FFFC}c");

@@ -8,7 +8,7 @@
 //! - [`figures`]: loads images, ranges, charts and the table of contents. [`drawing`] lays them out.
 //!   [`images`] and [`ranges`] insert them.
 //! - [`tools`]: the Markdown toolbar and shortcuts, with the [`outline`]. [`editing`] applies their edits.
-//! - [`tables`]: the table menu, and the caret in a grid.
+//! - [`tables`]: the table menu, and caret movement in rendered tables.
 //! - [`preferences`]: the source view and zoom preferences.
 //! - [`find`]: find and replace. [`spelling`]: spell checking.
 //! - [`comments`]: highlights commented text.
@@ -67,7 +67,8 @@ use view::DocumentView;
 /// Minimum interval between status bar recounts.
 const SUMMARY_WAIT: Duration = Duration::from_millis(250);
 
-/// Each count reads the whole text, so the interval grows by one millisecond per this many bytes.
+/// Counting reads the whole text, so the interval scales with document size. This is the number of bytes per
+/// extra millisecond.
 const SUMMARY_BYTES_PER_MS: u64 = 500;
 
 /// Minimum interval between local caret reports to the session, which throttles them further.
@@ -285,7 +286,8 @@ impl TextPage {
         serde_json::to_value(self.input.caret()?).ok()
     }
 
-    /// Restores only the caret, so the first keystroke cannot overwrite an old selection.
+    /// Restores the caret but not the selection, so that the first keystroke cannot overwrite previously
+    /// selected text.
     fn go_to(&self, place: serde_json::Value) {
         let Some((_, head)) = serde_json::from_value(place).ok().and_then(|it| self.input.locate(&it)) else {
             return;
@@ -296,7 +298,7 @@ impl TextPage {
             if view.height() == 0 || view.left_margin() == 0 {
                 return glib::ControlFlow::Continue;
             }
-            // GTK measures all lines before this runs. Scrolling any earlier would drift.
+            // GTK measures all lines before this runs. Scrolling earlier would end up at the wrong position.
             let view = view.downgrade();
             glib::idle_add_local_once(move || {
                 if let Some(view) = view.upgrade() {
@@ -349,7 +351,7 @@ impl TextPage {
 
     fn publish_caret(&self) {
         if let Some(caret) = self.position() {
-            // If busy, the session gets the next position.
+            // If the session is busy, skip this update. The next caret move sends a new one.
             let _ = self.handle.set_presence(CURSOR, caret);
         }
     }

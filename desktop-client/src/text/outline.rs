@@ -17,7 +17,8 @@ pub(super) fn popover(view: &DocumentView, text: &VisibleText) -> gtk::Popover {
     let list = gtk::ListBox::builder().css_classes(["navigation-sidebar"]).build();
     list.set_placeholder(Some(&gtk::Label::new(Some(tr("Headings you add will appear here.")))));
     let buffer = view.buffer();
-    // Others may type while the list is open, so use marks, which move with the text.
+    // Other users may edit the text while the list is open, so track positions with marks, which move with
+    // the text.
     let mut marks = Vec::new();
     for heading in outline(&text.to_string()) {
         let label = gtk::Label::builder()

@@ -9,11 +9,11 @@ use std::ops::Range;
 use rustidocs_document::text::VisibleText;
 use rustidocs_markdown::find_parse_start;
 
-/// Characters of context on each side of the requested range. The leading context lets the user scroll up a
-/// little without a new search for the start.
+/// Number of context characters on each side of the requested range. The leading context lets the user scroll
+/// up a little without requiring a new parser restart point.
 const CONTEXT_CHARS: usize = 20_000;
 
-/// The character offset from which the last passage could be parsed.
+/// A cached character offset at which parsing can safely start, taken from the last [`Passage`].
 #[derive(Default)]
 pub(super) struct RestartPoint(Cell<usize>);
 
@@ -25,7 +25,7 @@ impl RestartPoint {
         }
     }
 
-    /// Returns the passage around a character range.
+    /// Returns the [`Passage`] around the given character range.
     pub(super) fn passage(&self, text: &VisibleText, chars: &Range<i32>) -> Passage {
         let first = chars.start as usize;
         let known = if self.0.get() <= first { self.0.get() } else { 0 };

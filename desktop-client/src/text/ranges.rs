@@ -15,8 +15,8 @@ use crate::session::DirectoryError;
 use crate::session::url::path_segment;
 use crate::ui::panel::{Panel, PanelResult};
 
-/// Used to look up the first sheet's name. The whole sheet is suggested, so new or sorted rows are never
-/// missed.
+/// A cell that is requested to find out the first sheet's name. The dialog suggests embedding the whole
+/// sheet, so that added or sorted rows are always included.
 const FIRST_CELL: &str = "A1";
 
 #[derive(Clone, Deserialize)]
@@ -117,7 +117,8 @@ async fn load_options(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
     Ok(())
 }
 
-/// Leave the title out, because the document's readers may not have access to the spreadsheet.
+/// Inserts the selected range or chart. The spreadsheet's title is omitted, because the document's readers
+/// may not have access to the spreadsheet.
 async fn insert(panel: &Rc<Panel<RangeDialog>>) -> PanelResult {
     let (parts, Some(sheet)) = (&panel.parts, selected_workbook(&panel.parts)) else { return Ok(()) };
     let chart = (parts.part.selected() as usize).checked_sub(1).and_then(|at| {

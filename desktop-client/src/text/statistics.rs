@@ -41,7 +41,7 @@ mod tests {
     }
 
     #[test]
-    fn large_counts_are_grouped() {
+    fn large_counts_use_thousands_separators() {
         let long = "word ".repeat(12_345);
         assert_eq!(summary(&VisibleText::new(&long), false), "12\u{202F}345 words · 1 line");
     }

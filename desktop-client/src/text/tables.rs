@@ -1,4 +1,4 @@
-//! The table menu, and the caret in a table whose pipes are hidden.
+//! The table menu, and caret movement in tables whose `|` delimiters are hidden.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -62,7 +62,8 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
         // The tooltip would cover the menu.
         popover.bind_property("visible", button, "has-tooltip").invert_boolean().build();
         popover.connect_closed(move |popover| {
-            // The chosen action runs after this signal, and is found through the parent.
+            // Defer removing the popover: the chosen action runs after this signal and is looked up through
+            // the popover's parent.
             let (popover, editing) = (popover.clone(), editing.clone());
             glib::idle_add_local_once(move || {
                 controls::remove_popover(&popover);

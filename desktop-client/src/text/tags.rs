@@ -29,7 +29,7 @@ const RED: gdk::RGBA = gdk::RGBA::new(0.93, 0.2, 0.23, 1.0);
 /// The code background. Works in both light and dark themes.
 pub(super) const SHADE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.13);
 
-/// The color of rules, also for both themes.
+/// The color of horizontal rules. Works in both light and dark themes.
 pub(super) const LINE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.35);
 
 /// The style applied by one tag.
@@ -50,9 +50,9 @@ pub(super) enum TagStyle {
     Mark,
     Blank,
     Hidden,
-    /// A row of a table, with this many extra pixels below it for wrapped cells.
+    /// A table row. The value is the extra space below it for wrapped cells, in pixels.
     Row(i32),
-    /// A later line of a wrapped cell, this many pixels below the first.
+    /// A continuation line of a wrapped cell. The value is its offset from the first line, in pixels.
     Lowered(i32),
     /// Indents wrapped lines by this many pixels.
     Hang(i32),
@@ -161,7 +161,7 @@ pub(super) struct Tags {
 impl Tags {
     pub(super) fn new(buffer: &gtk::TextBuffer, style: &adw::StyleManager) -> Tags {
         let tags = Tags { buffer: buffer.clone(), style: style.clone(), tags: RefCell::default() };
-        // A later tag's color wins.
+        // Tags created later take precedence for the text color.
         [TagStyle::Quote, TagStyle::Link, TagStyle::Mark, TagStyle::Blank, TagStyle::Hidden]
             .into_iter()
             .for_each(|it| tags.create_tag(it));

@@ -17,7 +17,7 @@ use super::{images, outline, preferences, ranges, tables};
 use crate::i18n::tr;
 use crate::ui::controls::{self, Control};
 
-/// The tools of one view.
+/// The Markdown toolbar and shortcuts for one view.
 pub(super) struct Tools {
     root: gtk::Box,
     buttons: RefCell<Vec<(Control, gtk::Widget)>>,
@@ -189,7 +189,7 @@ impl Tools {
         self.preview.set_mode(mode);
     }
 
-    /// Runs a command. Returns false if it does not apply, so that the view gets the key.
+    /// Runs a command. Returns false if it does not apply, in which case the view handles the key.
     pub(super) fn run(&self, command: MarkdownCommand) -> bool {
         if matches!(command, MarkdownCommand::Backspace | MarkdownCommand::Delete) {
             // The preview can lag behind fast typing.
@@ -219,7 +219,7 @@ fn command_for_key(key: Key, code: u32, modifiers: ModifierType) -> Option<Markd
         (true, false, false, Key::i, _) => MarkdownCommand::Italic,
         (true, false, false, Key::e, _) => MarkdownCommand::Code,
         (true, true, false, Key::x, _) => MarkdownCommand::Strike,
-        // Ctrl+K searches documents.
+        // Shift is required, because Ctrl+K is already used for document search.
         (true, true, false, Key::k, _) => MarkdownCommand::Link,
         (true, true, false, _, 7) => MarkdownCommand::NumberedList,
         (true, true, false, _, 8) => MarkdownCommand::List,

@@ -45,8 +45,9 @@ impl DocumentView {
         &self.imp().ornaments
     }
 
-    /// Wraps the view in a scrolled window where it jumps to its caret. GTK would animate the scroll and stop
-    /// short when the preview changes a line's height. It only animates with the window's own adjustment.
+    /// Wraps the view in a scrolled window that jumps to the caret without animation. GTK's scroll animation
+    /// stops short when the preview changes a line's height. GTK only animates when the view uses the
+    /// scrolled window's own adjustment.
     pub(super) fn in_scrolled_window(&self) -> gtk::ScrolledWindow {
         let scroller = gtk::ScrolledWindow::builder()
             .hscrollbar_policy(gtk::PolicyType::Never)
@@ -158,7 +159,7 @@ mod imp {
     }
 
     impl TextViewImpl for DocumentView {
-        /// Copies without tags. GTK would paste each styled piece as a separate edit.
+        /// Copies the text without tags. Otherwise GTK would paste each styled span as a separate edit.
         fn copy_clipboard(&self) {
             if let Some((start, end)) = self.obj().buffer().selection_bounds() {
                 self.obj().clipboard().set_text(&start.text(&end));

@@ -10,7 +10,7 @@ use super::input::BufferBinding;
 use super::preview::{Preview, PreviewMode};
 use super::view::DocumentView;
 use crate::session::DocumentHandle;
-use crate::session::replica::{BrokenReplica, TextReplica};
+use crate::session::replica::{CorruptReplicaError, TextReplica};
 use crate::ui::accessible::named;
 
 /// Returns the view and its scrolled window. Images and charts are loaded through `handle`.
@@ -19,7 +19,7 @@ pub(crate) fn build(
     text: &str,
     is_markdown: bool,
     handle: &DocumentHandle,
-) -> Result<(gtk::TextView, gtk::ScrolledWindow), BrokenReplica> {
+) -> Result<(gtk::TextView, gtk::ScrolledWindow), CorruptReplicaError> {
     let (buffer, view): (_, DocumentView) = (sourceview5::Buffer::new(None), named(name));
     buffer.set_highlight_matching_brackets(false);
     buffer.set_text(text);
@@ -39,7 +39,7 @@ pub(crate) fn build(
         replica.splice(0, 0, text)?;
         let preview = Preview::bind(&view, &BufferBinding::bind(&buffer, replica, handle.clone(), || {}));
         preview.set_mode(PreviewMode::Rendered);
-        // The view's handlers have only weak references.
+        // Keep the preview alive here, because the view's handlers only hold weak references to it.
         let preview = Cell::new(Some(preview));
         scroller.connect_destroy(move |_| drop(preview.take()));
     }

@@ -1,7 +1,7 @@
 //! Widgets with a name for assistive technologies, such as screen readers.
 //!
-//! gtk4-rs exposes `Accessible` only with GTK 4.10 and later. GTK 4.8 reads a widget's name only from a UI
-//! definition, so these widgets are built from a small one.
+//! gtk4-rs exposes `Accessible` only with GTK 4.10 and later. GTK 4.8 reads a widget's accessible name only
+//! from a UI definition, so each of these widgets is built from a minimal UI definition.
 
 use gtk::glib;
 use gtk::prelude::*;

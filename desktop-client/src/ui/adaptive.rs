@@ -1,5 +1,5 @@
 //! Widgets that let windows and dialogs shrink to 360 pixels. libadwaita 1.2 has no breakpoints, so each
-//! adapts on its own.
+//! widget adapts on its own.
 
 use adw::prelude::*;
 use gtk::{glib, pango};
@@ -93,7 +93,7 @@ mod imp {
         fn allocate(&self, row: &gtk::Widget, width: i32, _: i32, _: i32) {
             let (lines, mut y) = (lines(row, width), 0);
             for line in &lines {
-                // With multiple lines, stretch each so their edges align.
+                // If the widgets wrap onto multiple lines, stretch each line so that the edges align.
                 let grows = |child: &gtk::Widget| lines.len() > 1 || child.hexpands();
                 let free = width - span(line.iter().map(|it| natural_size(it, Horizontal)));
                 let share = free / line.iter().filter(|it| grows(it)).count().max(1) as i32;

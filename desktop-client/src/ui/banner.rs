@@ -1,5 +1,5 @@
-//! The banner below a page, which tells the user that the connection is lost or the document cannot be edited
-//! here. Above the page, it would move the content under the pointer whenever it appeared.
+//! The banner that tells the user that the connection was lost or the document cannot be edited in this app.
+//! It is placed below the page so that it does not shift the content under the pointer when it appears.
 
 use gtk::prelude::*;
 use relm4::gtk;

@@ -98,7 +98,7 @@ fn highlight(change: DiffKind, color: &str) -> gtk::TextTag {
     .build()
 }
 
-/// Shows a sheet as a list of rows, so that only those near the viewport need widgets.
+/// Shows a sheet as a list view, so that widgets are only created for rows near the viewport.
 fn grid(sheet: &SheetChanges, authors: &[Contributor]) -> gtk::Box {
     let width = |column: usize| {
         let cells = sheet.rows.iter().filter_map(|row| row.cells.get(column));

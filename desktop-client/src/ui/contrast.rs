@@ -22,8 +22,8 @@ pub fn ensure_contrast(color: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
     shades.find(is_readable).unwrap_or(end)
 }
 
-/// Adapts a cell's fill to the theme's background. On a dark one, pale colors keep their hue but turn dark,
-/// and white becomes the background.
+/// Adapts a cell's fill color to the theme. In a dark theme, light colors are darkened but keep their hue,
+/// and white is replaced by the background color.
 pub fn themed_fill(fill: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
     let (red, green, blue) = (fill.red(), fill.green(), fill.blue());
     let paleness = (red.max(green).max(blue) + red.min(green).min(blue) - 1.0).max(0.0);

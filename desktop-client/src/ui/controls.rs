@@ -15,7 +15,7 @@ const TABLE: &str = include_str!("../../../shared/ui/controls.tsv");
 pub(crate) struct Control {
     pub(crate) id: &'static str,
     label: &'static str,
-    /// Its shortcut, such as `Ctrl+B`. Empty if it has none.
+    /// The keyboard shortcut, such as `Ctrl+B`. Empty if there is none.
     keys: &'static str,
     needs: &'static str,
 }
@@ -130,8 +130,9 @@ pub(crate) fn remove_popover(popover: &impl IsA<gtk::Widget>) {
     if let Some(parent) = popover.parent().filter(|_| focus.is_none_or(|it| it.is_ancestor(popover))) {
         parent.grab_focus();
     }
-    // If a key closed it under the pointer, GTK 4.8 still treats it as hovered and crashes in the next
-    // layout. Disabling it makes GTK pick the hovered widget again.
+    // If the popover is closed with the keyboard while the pointer is over it, GTK 4.8 still treats it as
+    // hovered and crashes during the next layout. Making it insensitive forces GTK to recompute the hovered
+    // widget.
     popover.set_sensitive(false);
     popover.unparent();
 }

@@ -21,8 +21,8 @@ const YES: &str = "yes";
 /// Maximum title length in a heading, in characters.
 const HEADING_CHARS_MAX: usize = 60;
 
-/// Prompts for one line, prefilled with `text`, and returns it trimmed unless the user cancels. `hint`
-/// appears above it. Without a hint, the line must not be empty.
+/// Prompts for a line of text, prefilled with `text`, and returns the trimmed input unless the user cancels.
+/// `hint` is shown above the field. Empty input is only allowed if there is a hint.
 pub fn prompt(
     window: &impl IsA<gtk::Window>,
     [heading, hint, label, verb]: [&str; 4],
@@ -85,7 +85,8 @@ pub fn confirm_on_return(entry: &gtk::Entry) {
     });
 }
 
-/// Asks the user to confirm a destructive action. `words` are the heading, body and verb.
+/// Asks the user to confirm a destructive action. `words` holds the heading, the body text and the button
+/// label.
 pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> DialogResponse<()> {
     present(&message_dialog(window, words, adw::ResponseAppearance::Destructive), || ())
 }
@@ -125,7 +126,8 @@ pub fn shortcuts(window: &adw::ApplicationWindow) {
     shown.present();
 }
 
-/// Turns the shortcuts window into one scrolling column. GTK's own has two and cannot shrink.
+/// Rearranges the shortcuts window into one scrollable column. GTK's default layout has two columns and
+/// cannot shrink.
 fn as_list(shortcuts: &gtk::ShortcutsWindow, width: i32) -> gtk::Window {
     let (page, mut group) = (adw::PreferencesPage::new(), adw::PreferencesGroup::new());
     let mut waiting = vec![shortcuts.clone().upcast::<gtk::Widget>()];

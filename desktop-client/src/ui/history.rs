@@ -21,22 +21,22 @@ use crate::i18n::tr;
 use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError, DocumentHandle};
 
-/// How long Undo is offered after a restore, in seconds. After that, the previous version is still in the
-/// list.
+/// How long the Undo button is shown after a restore, in seconds. After that, the previous version can still
+/// be restored from the list.
 const UNDO_S: u32 = 30;
 
 #[derive(Clone, Copy, PartialEq)]
 enum HistoryMode {
     Changes,
     Authors,
-    /// The changes, including those to markup.
+    /// Shows the diff of the source text, including markup changes.
     Source,
 }
 
 struct HistoryDialog {
     /// The path of the document.
     path: String,
-    /// The current version, and then a row for each of `versions`.
+    /// The version list: one row for the current version, followed by one row per entry in `versions`.
     list: gtk::ListBox,
     legend: gtk::Box,
     view: adw::Bin,

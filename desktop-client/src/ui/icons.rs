@@ -34,7 +34,7 @@ pub(crate) fn flat_button(name: &'static str, label: &str) -> gtk::Button {
     button
 }
 
-/// Creates an icon widget that `decorate` also draws on.
+/// Creates an icon widget and calls `decorate` to draw on top of the icon.
 fn icon_with(
     name: &'static str,
     decorate: impl Fn(&cairo::Context, &gdk::RGBA) + 'static,

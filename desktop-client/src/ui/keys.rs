@@ -1,8 +1,8 @@
-//! Text input keys, as opposed to shortcuts.
+//! Distinguishes text input keys from keyboard shortcuts.
 
 use relm4::gtk::gdk::{Key, ModifierType};
 
-/// Returns true if a key types a character or starts one, like a dead key or the Compose key.
+/// Returns true if a key types a character or starts a compose sequence, as dead keys and the Compose key do.
 pub fn is_text_input(key: Key, modifiers: ModifierType) -> bool {
     let shortcut = ModifierType::CONTROL_MASK
         | ModifierType::ALT_MASK

@@ -1,4 +1,4 @@
-//! The window's own widgets, around the page.
+//! The main window's widgets, excluding the page itself.
 //!
 //! # Layout
 //!

@@ -11,14 +11,14 @@ use rustidocs_document::other_roots::OtherRoots;
 use super::banner::Banner;
 use crate::i18n::tr;
 
-/// Maximum number of roots named in the banner.
+/// Maximum number of Yjs root types listed in the banner.
 const NAMES_MAX: usize = 3;
 
 /// The banner.
 pub struct OtherRootsBanner {
     banner: Banner,
     button: gtk::Button,
-    /// Names and size of the data, for the confirmation.
+    /// The names and size of the extra data, shown in the confirmation dialog.
     data: Rc<RefCell<String>>,
 }
 
@@ -44,7 +44,7 @@ impl OtherRootsBanner {
         self.banner.widget()
     }
 
-    /// Reports these roots, unless they are the document's only content.
+    /// Shows the banner for the given root types, unless they are the document's only content.
     pub fn show(&self, list: &OtherRoots) {
         if list.count == 0 || !list.has_own_content {
             return self.banner.set_message(None);

@@ -16,17 +16,18 @@ use crate::session::{Api, DirectoryError};
 /// The result of a dialog's requests. Errors are shown to the user.
 pub type PanelResult = Result<(), DirectoryError>;
 
-/// An open dialog with its own `parts`. It lives until its window closes: handlers have only weak references.
+/// An open dialog, with its dialog-specific state in `parts`. Handlers hold only weak references, so it is
+/// dropped when its window closes.
 pub struct Panel<T> {
-    /// Its window.
+    /// The dialog window.
     pub window: adw::Window,
-    /// Its header.
+    /// The dialog's header bar.
     pub header: adw::HeaderBar,
-    /// The overlay for its toasts.
+    /// The overlay that displays toasts.
     pub toasts: adw::ToastOverlay,
-    /// The service.
+    /// The client for the document service.
     pub api: Api,
-    /// Its widgets and its state.
+    /// The dialog-specific widgets and state.
     pub parts: T,
 }
 
@@ -126,7 +127,7 @@ impl<T: 'static> Panel<T> {
     }
 }
 
-/// A group whose rows are replaced together. It is hidden while it has none.
+/// A group of rows that are replaced together. The group is hidden while it is empty.
 pub struct Rows(pub adw::PreferencesGroup, RefCell<Vec<adw::ActionRow>>);
 
 impl Rows {

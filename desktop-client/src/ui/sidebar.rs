@@ -64,7 +64,7 @@ struct Row {
     offline: gtk::Image,
     more: gtk::MenuButton,
     entry: DocumentEntry,
-    /// Its index in the search results.
+    /// The document's index in the search results.
     found: Option<usize>,
 }
 
@@ -236,11 +236,12 @@ impl Sidebar {
         }
     }
 
-    /// The documents that need a row.
+    /// Returns the documents to show in the list.
     fn entries(&self, open: Option<&DocumentId>) -> BTreeMap<DocumentId, DocumentEntry> {
         let (recent, mut older) = (self.recent.borrow(), Vec::new());
         if recent.len() >= DIRECTORY_DOCUMENTS_MAX {
-            // The open document keeps its row, and thus its title, after the search that found it ends.
+            // Keep the open document's row, which provides its title, even after the search that found it is
+            // cleared.
             older.extend(open.and_then(|id| Some(self.rows.borrow().get(id)?.entry.clone())));
         }
         if self.found.borrow().0 != current_filter(&self.search, &self.views) {
@@ -306,7 +307,7 @@ impl Sidebar {
         }
         self.list.select_row(row.as_ref());
         let (list, scroller) = (self.list.downgrade(), self.scroller.downgrade());
-        // A new row gets its position with the next layout.
+        // A new row is not positioned until the next layout pass.
         glib::timeout_add_local_once(LAYOUT_WAIT, move || {
             if let (Some(list), Some(scroller)) = (list.upgrade(), scroller.upgrade()) {
                 reveal(&list, &scroller);
@@ -325,8 +326,8 @@ fn current_filter(search: &gtk::SearchEntry, views: &gtk::DropDown) -> ListFilte
     }
 }
 
-/// Sorts rows by most recently modified and filters them. Titles are matched immediately; the service finds
-/// the rest.
+/// Sorts the rows by modification time, newest first, and filters them. Titles are matched locally right
+/// away, and other matches come from the service.
 fn sort_and_filter(
     list: &gtk::ListBox,
     rows: &Rc<RefCell<BTreeMap<DocumentId, Row>>>,
@@ -381,7 +382,7 @@ fn with_details(row: Row) -> Row {
             menu.append_item(&item);
         }
     }
-    // A new menu would close the open one.
+    // Replacing the menu while it is open would close it.
     if !row.more.popover().is_some_and(|popover| popover.is_visible()) {
         row.more.set_menu_model(Some(&menu));
     }
@@ -402,7 +403,8 @@ fn reveal(list: &gtk::ListBox, scroller: &gtk::ScrolledWindow) {
     }
 }
 
-/// A blue page or a green grid, as in the web app. The theme's icons for the two look alike.
+/// Returns the icon for a document kind: a blue page or a green grid, as in the web app. The theme's document
+/// and spreadsheet icons look too similar.
 fn kind_icon(kind: DocumentKind) -> gtk::DrawingArea {
     let (icon, class) = match kind {
         DocumentKind::Text => (icon("text"), "document-icon"),

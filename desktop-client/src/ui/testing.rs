@@ -14,7 +14,7 @@ use gtk::glib;
 use relm4::{adw, gtk};
 use rustidocs_runtime::testing::{TestDir, binary, wait};
 
-/// Environment variable that marks the process that has the display.
+/// Environment variable that is set in the child process that runs on the test display.
 const INSIDE: &str = "RUSTIDOCS_TEST_HAS_DISPLAY";
 
 /// How long an X server waits for the next test.
@@ -96,7 +96,7 @@ impl Display {
 /// Starts a server that writes its display number to `log`, and keeps that file locked until it exits.
 #[expect(clippy::zombie_processes, reason = "the server outlives this process")]
 fn start_server(log: &Path) {
-    // A server that is still exiting keeps the old file.
+    // Create a new file, because a server that is shutting down may still have the old one open.
     let _ = fs::remove_file(log);
     let log = File::create_new(log).expect("a log file");
     log.lock().expect("a lock");
@@ -117,6 +117,6 @@ fn connect(log: &Path) -> Option<(u32, UnixStream)> {
     connection.set_read_timeout(Some(wait::TIMEOUT)).ok()?;
     connection.write_all(&X11_SETUP).ok()?;
     connection.read_exact(&mut [0]).ok()?;
-    // If our server has exited, its number may belong to another one now.
+    // If our X server has exited, another server may have reused its display number.
     File::open(log).ok()?.try_lock().is_err().then_some((number, connection))
 }

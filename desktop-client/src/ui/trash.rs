@@ -34,7 +34,8 @@ impl Panel<Trash> {
         Ok(())
     }
 
-    /// Requests carry only the id, which refers to the latest document with that id.
+    /// Builds the row for a trashed document. Requests identify a document only by id, so they apply to the
+    /// most recently deleted document with that id.
     fn row(
         self: &Rc<Self>,
         TrashedDocument { id, title, deleted, by, .. }: &TrashedDocument,

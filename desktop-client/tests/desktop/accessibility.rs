@@ -6,10 +6,10 @@ use std::process::{Child, Command, Stdio};
 use serde::Deserialize;
 use serde_json::json;
 
-/// A running `sight.py`, which reads the windows of one process.
+/// A running `sight.py` script, which reads the accessibility tree of one process.
 pub(crate) struct ScreenReader(Child);
 
-/// All widgets in a window, including hidden ones, which GTK 4.8 does not flag.
+/// All widgets in a window. Includes hidden widgets, because GTK 4.8 does not mark them as hidden.
 #[derive(Debug, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct AccessibilityTree {
@@ -37,13 +37,14 @@ impl ScreenReader {
         )
     }
 
-    /// Reads all widgets. Only those with a name in `measured` have an [area](AccessibilityTree::area).
-    /// Returns `None` while widgets are being added or removed.
+    /// Reads all widgets. An [area](AccessibilityTree::area) is only recorded for widgets whose name is in
+    /// `measured`. Returns `None` while widgets are being added or removed.
     pub(crate) fn read_tree(&mut self, measured: &[&str]) -> Option<AccessibilityTree> {
         self.request(&[&["look"], measured].concat())
     }
 
-    /// Queries nonexistent windows, as happens when a window closes just after being counted.
+    /// Queries windows that do not exist, as a screen reader does if a window closes right after it fetched
+    /// the window count.
     pub(crate) fn query_closed_windows(&mut self) {
         self.request(&["ask_for_closed_windows"]);
     }

@@ -16,7 +16,7 @@ pub(crate) struct Backend {
 }
 
 impl Backend {
-    /// Starts one node and a service that is open to everyone.
+    /// Starts one node and a document service that requires no authentication.
     pub(crate) fn new() -> Backend {
         Backend::with_nodes(1)
     }

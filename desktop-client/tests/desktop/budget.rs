@@ -39,14 +39,14 @@ fn shared_budget_is_correct_to_the_cent() {
         ana.type_text(paid);
         ana.press(&["Return"]);
     }
-    // Ben totals them on his own sheet. He clicks "+", types, and selects Ana's cells.
+    // Ben totals the bills on a separate sheet. He clicks "+", types a formula, and selects Ana's cells.
     ben.wait_for("Ana's last line", |sight| sight.has_description("A1: 2026-02-01; Ana at A6"));
     ben.click("Add sheet");
     ben.wait_for("his sheet", |sight| sight.is_active_tab("Sheet2"));
     ben.type_text("Income");
     ben.press(&["Tab"]);
     ben.type_text("$2,500.00");
-    // Return goes back to the column of the first Tab.
+    // Return moves back to the column where Tab was first pressed.
     ben.press(&["Return", "Right"]);
     ben.type_text("=SUM(");
     ben.click("Sheet1");

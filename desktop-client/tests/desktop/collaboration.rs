@@ -45,7 +45,7 @@ fn type_concurrently_with_two_browsers(desktop: &Desktop, ana: &AppWindow) {
     let expected = |text: &str| {
         let mut words: Vec<&str> = text.split_whitespace().collect();
         words.sort_unstable();
-        // Wait for the trailing space too, because the browsers are compared with this text.
+        // Wait for the trailing space too, because the web clients' content is compared with this text.
         text.len() == 15 * 3
             && words.len() == 15
             && words.iter().zip("aaaaabbbbbccccc".chars()).all(|(word, by)| word.starts_with(by))
@@ -88,7 +88,7 @@ fn compose_a_character(ana: &AppWindow, ben: &AppWindow) {
     // Ana enters a character by code point. GTK shows an underlined "u00e9" in its place.
     ana.press(&["ctrl+shift+u"]);
     ana.type_text("00e9");
-    // Ben concurrently types before it.
+    // Meanwhile, Ben types in front of the character being composed.
     ben.press(&["ctrl+Home"]);
     ben.type_text("one ");
     ana.wait_text("one caf");

@@ -1,7 +1,8 @@
 //! Kills every process, including the apps, during typing, then restarts them.
 //!
-//! The test records the words each user saw. Words in a window that showed *saved* must be in the cluster.
-//! Unsaved words must be recovered from the killed window's journal when the user reopens the document.
+//! The test records the words that appeared in each user's window. If the window reported them as *saved*,
+//! they must be in the cluster. Unsaved words must be recovered from the killed window's journal when the
+//! user reopens the document.
 
 use std::collections::BTreeSet;
 
@@ -12,24 +13,24 @@ use crate::accessibility::AccessibilityTree;
 use crate::backend::Backend;
 use crate::desktop::{AppWindow, Desktop};
 
-/// Number of rounds in a deep run. Each round kills everything once.
+/// Number of rounds in an extended test run. Each round kills all processes once.
 const ROUNDS_MAX: usize = 10;
 /// Number of rounds in a normal run: one per kill mode.
 const ROUNDS: usize = 2;
 /// Number of words each user types before waiting for a save.
 const BURST: usize = 3;
-/// Maximum number of words typed after that. The kill happens before the last.
+/// Maximum number of words typed after the initial burst. The processes are killed before the last word.
 const WORDS_MAX: usize = 300;
 
 /// The document's authors, in window order.
 const PEOPLE: [&str; 2] = ["ana", "ben"];
 /// The user who edits a spreadsheet concurrently.
 const CLERK: &str = "carl";
-/// The column this user fills in each round.
+/// The column that the spreadsheet user fills in each round.
 const COLUMNS: [&str; ROUNDS_MAX] = ["A", "B", "C", "D", "E", "F", "G", "H", "I", "J"];
 const NODES: usize = 3;
 
-/// A user's words that appeared in their window.
+/// The words that a user typed and that appeared in their window.
 #[derive(Default)]
 struct ObservedWords {
     /// Words visible when the window reported all changes saved.
@@ -98,14 +99,14 @@ fn type_burst(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
         let burst: BTreeSet<String> = (0..BURST).map(|number| word(person, round, number)).collect();
         window.type_text(&burst.iter().map(|word| format!("{word} ")).collect::<String>());
         window.wait_for("the words of the burst", |sight| contains_all(sight, &burst));
-        // The label is read after the words appeared, so it covers them.
+        // The status label is checked after the words appear, so it confirms that they are saved.
         window.wait_label("All changes saved");
         seen[place].saved.extend(burst.iter().cloned());
         seen[place].kept.extend(burst);
     }
 }
 
-/// The clerk fills the first cells of the round's column, and waits until they are saved.
+/// Makes the spreadsheet user fill the first cells of this round's column and wait until they are saved.
 fn fill_some_cells(clerk: &AppWindow, round: usize, filled: &mut BTreeSet<String>) {
     clerk.wait_label("All changes saved");
     let column = COLUMNS[round];
@@ -129,8 +130,8 @@ fn read(desktop: &Desktop, document: &str) -> String {
     })
 }
 
-/// Waits until each window shows new words, and then for one more. By then the window has passed the earlier
-/// ones to its journal.
+/// Waits until each window shows new words, and then until it shows one more word. By then, the earlier words
+/// have been passed to the journal.
 fn observe_typing(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
     for ((window, seen), person) in windows.iter().zip(seen).zip(PEOPLE) {
         let typed = |sight: &AccessibilityTree| {
@@ -158,7 +159,8 @@ fn kill_everything(
     if round % 2 == 1 {
         shuffle(&mut servers, rng);
         servers.drain(..).for_each(|server| kill_server(desktop, server));
-        // The first words to appear may still have reached the servers. The next ones cannot have.
+        // The first words to appear may have reached the servers before the kill, but later words cannot
+        // have.
         observe_typing(&windows, round, seen);
         observe_typing(&windows, round, seen);
     }

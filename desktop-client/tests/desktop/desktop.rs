@@ -18,7 +18,7 @@ const LOOK_PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::f
 /// Without a GPU, every frame of an animation or a blinking caret is drawn by the CPU.
 const GTK_SETTINGS: &str = "[Settings]\ngtk-enable-animations=false\ngtk-cursor-blink=false\n";
 
-/// A test's servers, display and bus. Fields are dropped in order, so each process stops before its
+/// A test's servers, display and session bus. Fields are dropped in order, so each process stops before its
 /// dependencies.
 pub(crate) struct Desktop {
     screen: Screen,
@@ -30,7 +30,7 @@ pub(crate) struct Screen {
     display: String,
     bus: String,
     folder: PathBuf,
-    /// The file that the app sees as `/etc/hosts`.
+    /// The file that replaces `/etc/hosts` for the app.
     hosts: Option<PathBuf>,
     /// The UI language.
     language: &'static str,
@@ -38,7 +38,7 @@ pub(crate) struct Screen {
     _screen: Process,
 }
 
-/// Types continuously. Dropping it stops the typing mid-word.
+/// Types continuously in the background. Dropping it stops the typing mid-word.
 pub(crate) struct BackgroundTypist {
     process: Process,
     display: String,
@@ -54,7 +54,7 @@ pub(crate) struct AppWindow {
 }
 
 impl Desktop {
-    /// Starts an empty screen for windows that use these servers.
+    /// Starts an empty display for app windows that connect to the given servers.
     pub(crate) fn new(backend: Backend) -> Desktop {
         Desktop { screen: Screen::new(backend.dir()), backend }
     }
@@ -177,7 +177,7 @@ impl Screen {
         });
         let reader = Mutex::new(ScreenReader::start(process.id(), &self.bus));
         let window = AppWindow { process, display: self.display.clone(), reader };
-        // Waiting on the bus is cheaper than searching the display over and over.
+        // Waiting on the accessibility bus is cheaper than repeatedly searching the X display for the window.
         window.accessibility_tree();
         wait::until(&format!("{person}'s window is open"), || window.x11_id().is_some());
         window
@@ -393,9 +393,9 @@ impl AppWindow {
 /// Starts an X server, which picks its own display number.
 fn start_x_server(folder: &Path) -> (Process, String) {
     let log = folder.join("screen.log");
-    // Without -noreset, the server restarts when its last client disconnects, and rejects new ones until it
-    // is back. Even a window search is a client. -r disables key repeat: on a busy machine, key releases
-    // arrive late.
+    // Without -noreset, the X server restarts when its last client disconnects and rejects new clients in the
+    // meantime. Even a window search counts as a client. -r disables key repeat, because key releases can
+    // arrive late on a busy machine.
     let arguments = ["-displayfd", "1", "-screen", "0", "1400x900x24", "-nolisten", "tcp", "-noreset", "-r"];
     let arguments = [&arguments[..], &["-extension", "GLX"]].concat();
     let process = Process::spawn(&binary::installed("Xvfb"), &arguments, &log);

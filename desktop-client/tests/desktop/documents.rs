@@ -78,7 +78,8 @@ fn create_and_delete_a_spreadsheet(desktop: &mut Desktop, ben: &AppWindow) {
     ben.wait_for("no document", |sight| sight.has_text("No documents yet") && sight.sheet().is_none());
 }
 
-/// Keys pressed while a document is loading still reach it. Returns Ana's window, which shows "Plan".
+/// Checks that keys pressed while a document is loading are not lost. Returns Ana's window, which shows
+/// "Plan".
 fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     let service = desktop.backend.service.process().expect("the service runs");
     service.pause();
@@ -97,7 +98,7 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     service.pause();
     ana.press(&["ctrl+shift+n"]);
     ana.type_text("12");
-    // Shift+Space and Super only start shortcuts. A dead key starts a character.
+    // Shift+Space and Super are only used for shortcuts, whereas a dead key begins composing a character.
     ana.press(&["Return", "dead_acute", "e", "Return", "Up", "Up", "shift+space", "super+x", "Down"]);
     service.resume();
     ana.wait_sheet("A2: é");
@@ -107,7 +108,7 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     ana.press(&["shift+F2"]);
     ana.wait_label("Rename document");
     ana.type_text("Plan");
-    // The next key is not part of the title.
+    // The key pressed after Return must not end up in the title.
     ana.press(&["Return", "x"]);
     // Without a window manager, the test has to refocus the window itself.
     ana.wait_for("no dialog", |sight| {
@@ -118,7 +119,8 @@ fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     ana
 }
 
-/// The text in the cell editor is stored when another document opens, and when the window closes.
+/// Checks that text in the cell editor is committed when another document is opened and when the window is
+/// closed.
 fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
     let begin_edit = |text: &str| {
         ana.type_text(text);

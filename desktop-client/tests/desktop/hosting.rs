@@ -48,7 +48,7 @@ fn remote_users_collaborate_behind_nginx_subpath() {
         let servers = Servers::new(1);
         let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Invite users"));
         let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
-        // The URL also opens the list without its trailing slash.
+        // The URL must open the document list even without a trailing slash.
         let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
         Team::new(servers.address(80), "hosting.mjs")
             .run_scenario(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
@@ -110,7 +110,7 @@ fn guest_reviewed_minutes_open_in_libreoffice() {
 /// Starts the service as the guide describes. Returns it with an owner link and a writer link.
 fn start(servers: &Servers) -> (Process, [String; 2]) {
     let ([start], [invite]) = (commands("Start"), commands("Invite users"));
-    // `script` gives it a terminal.
+    // `script` runs the service in a pseudo-terminal.
     let service = servers.serve(0, &format!("script --quiet --flush --command 'exec {start}' /dev/null"));
     let first_link = wait::until_some("the first link is printed", || {
         let log = service.log();
@@ -148,7 +148,7 @@ impl Team {
         Team { pages, screen: Screen::new(folder.path()).with_host_alias(NAME), folder }
     }
 
-    /// Runs the full scenario. Ana has all permissions, and Ben can edit all documents. Returns his text
+    /// Runs the full scenario. Ana has all permissions, and Ben can edit all documents. Returns Ben's text
     /// document window.
     fn run_scenario(&mut self, anas_link: &str, bens_link: &str) -> AppWindow {
         let links = self.pages.call("begin", json!({ "ana": anas_link, "ben": bens_link }));

@@ -70,7 +70,7 @@ fn invoice_from_desktop_and_web_is_correct_in_libreoffice() {
     cleo.call("sort", json!({ "at": "A2" }));
     let sorted = json!({ "A2": "Cable", "A3": "Lamps", "A4": "Paint", "A5": "Screws", "A6": "Work" });
     cleo.call("showCells", json!({ "cells": sorted }));
-    cleo.call("drawChart", json!({ "from": "A1", "to": "B6", "name": "Columns, 1 series" }));
+    cleo.call("drawChart", json!({ "from": "A1", "to": "B6", "name": "Column, 1 series" }));
     cleo.call("filter", json!({ "header": "A1", "without": "Work" }));
     for window in [&ana, &ben] {
         window.wait_for("the chart", |sight| sight.has_description("Number, Column, 1 series"));
@@ -89,12 +89,12 @@ fn invoice_from_desktop_and_web_is_correct_in_libreoffice() {
     }
     ben.wait_label("All changes saved");
 
-    // Cleo is warned that the file contains only the value of `LET`.
+    // Cleo is warned that the `LET` formula is exported only as its computed value.
     let file = desktop.dir().join("invoice.xlsx");
     cleo.call("download", json!({ "path": file }));
     let bytes = std::fs::read(&file).expect("a file");
     assert!(String::from_utf8_lossy(&bytes).contains("xl/charts/chart1.xml"));
-    // Values as displayed.
+    // Export the values with their display formatting.
     office::convert("csv:Text - txt - csv (StarCalc):44,34,76", &[&file], desktop.dir());
     let read = std::fs::read_to_string(desktop.dir().join("invoice.csv")).expect("a file");
     let expected = "Item,Number,Price,Amount\n\

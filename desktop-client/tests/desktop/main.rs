@@ -1,8 +1,9 @@
 //! Tests of the desktop app against real servers.
 //!
-//! A scenario starts full apps on its own display, presses keys, and reads the windows like a screen reader.
-//! That is slow, so scenarios only check that the parts are wired together. Test logic in `rustidocs_editor`,
-//! widgets next to their code, and syncing in [`session`], which needs no display.
+//! Each scenario starts the full app on its own display, sends key presses, and inspects the windows as a
+//! screen reader would. This is slow, so scenarios only check that the components are wired together. Logic
+//! should be tested in `rustidocs_editor`, widgets next to their code, and syncing in [`session`], which
+//! needs no display.
 //!
 //! # Layout
 //!

@@ -73,12 +73,13 @@ fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &AppWindow) {
     gil.type_text("Than");
     ana.click("Accept");
     gil.wait_text("We meet on Sunday");
-    // The reply keeps its text and the focus.
+    // The reply box keeps its text and keyboard focus.
     gil.type_text("ks");
     gil.wait_for("the draft", |sight| sight.entry("Your reply").as_deref() == Some("Thanks"));
 }
 
-/// The link does not say that the document is a spreadsheet, so the app has to switch pages.
+/// The link does not indicate that the document is a spreadsheet, so the app has to switch to the spreadsheet
+/// page.
 fn read_a_spreadsheet(desktop: &Desktop) {
     let everything = desktop.backend.link("--everything --role admin");
     let mut owner =

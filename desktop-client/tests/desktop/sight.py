@@ -11,7 +11,8 @@ from collections import defaultdict, namedtuple
 from gi.repository import Gio, GLib
 
 TIMEOUT_MS = 10_000
-# GTK lists a widget only once it has been queried, so a new one can replace a hidden one unnoticed.
+# GTK only lists a widget after it has been queried, so a new widget can replace a hidden one without the
+# change being detected.
 CHILDREN_AGE_SECONDS_MAX = 4
 ROOT = "/org/a11y/atspi/accessible/root"
 ACCESSIBLE = "org.a11y.atspi.Accessible"

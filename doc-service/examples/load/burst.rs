@@ -1,4 +1,4 @@
-//! One author sending characters as fast as they are echoed, and one reader.
+//! Benchmarks one reader and one author who sends characters as fast as the server echoes them.
 
 use rustidocs_runtime::time::Instant;
 use serde_json::{Value, json};
@@ -8,8 +8,8 @@ use super::client_group::ClientGroup;
 use super::flood::generate_updates;
 use super::meter::Meter;
 
-/// Sends `count` characters, with at most `in_flight` not yet received by both clients. Both must end up with
-/// the same document.
+/// Sends `count` characters, with at most `in_flight` outstanding at a time. A character is outstanding until
+/// both clients have received it. The clients must end up with the same document.
 pub(crate) async fn run(target: &TargetDocument, count: usize, in_flight: usize, meter: &Meter) -> Value {
     let (mut audience, mut senders) = ClientGroup::open(target, 2).await;
     let edits = generate_updates(count);

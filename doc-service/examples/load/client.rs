@@ -12,7 +12,7 @@ use tokio_tungstenite::{WebSocketStream, client_async};
 
 /// Hocuspocus message type that carries the client's token.
 const AUTH: u64 = 2;
-/// Client version sent in that message.
+/// The client version sent in the [`AUTH`] message.
 const HOCUSPOCUS: &[u8] = b"4.8.0";
 
 /// The server's protocol.
@@ -67,7 +67,7 @@ impl TargetDocument {
         (sender, receiver, document)
     }
 
-    /// Returns `count` documents with this one's name as a prefix, starting with this one.
+    /// Returns `count` documents: this document first, then documents that use its name as a prefix.
     pub(crate) fn series(&self, count: usize) -> Vec<TargetDocument> {
         let numbered =
             |number| TargetDocument { document: format!("{}-{number}", self.document), ..self.clone() };

@@ -1,4 +1,4 @@
-//! The clients of a document, and what each has received.
+//! Tracks a document's clients and the updates that each has received.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use super::replica::ClientReplica;
 /// Timeout for the last characters to arrive.
 const ARRIVAL_MAX: Duration = Duration::from_secs(60);
 
-/// All clients of a document. The typists own the sending halves.
+/// All clients of a document. The sending half of each connection is owned by its simulated user.
 pub(crate) struct ClientGroup {
     target: TargetDocument,
     replicas: Vec<Arc<Mutex<ClientReplica>>>,
@@ -79,8 +79,8 @@ impl ClientGroup {
         }
     }
 
-    /// Panics unless all clients have the same text, and it has grown by this many characters. A new client
-    /// must receive it too.
+    /// Asserts that all clients have the same text and that it has grown by the given number of characters. A
+    /// newly connected client must receive the same text.
     pub(crate) async fn assert_converged(self, characters: usize) {
         assert!(!self.listening.iter().any(JoinHandle::is_finished), "a client lost its connection");
         self.listening.iter().for_each(JoinHandle::abort);

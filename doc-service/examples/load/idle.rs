@@ -1,4 +1,4 @@
-//! Many open but idle documents.
+//! Measures the cost of keeping many idle documents open.
 
 use rustidocs_runtime::time::{Duration, sleep};
 use serde_json::{Value, json};

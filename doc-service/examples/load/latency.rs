@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
 use serde_json::{Value, json};
 
-use super::replica::Arrival;
+use super::replica::ReceivedChar;
 
 /// Send times of one author's characters, indexed by clock.
 pub(crate) type SendTimes = Arc<Mutex<Vec<Instant>>>;
@@ -27,8 +27,8 @@ impl Latencies {
     }
 
     /// Records the latencies of received characters.
-    pub(crate) fn record_arrivals(&mut self, news: &[Arrival]) {
-        for Arrival { author, letter, at } in news {
+    pub(crate) fn record_arrivals(&mut self, news: &[ReceivedChar]) {
+        for ReceivedChar { author, letter, at } in news {
             let Some(author) = self.sent.get(author) else { continue };
             self.taken.push(*at - author.lock()[*letter]);
         }

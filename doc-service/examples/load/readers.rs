@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 
 use super::client::TargetDocument;
 
-/// Running readers.
+/// A group of reader clients running in the background.
 pub(crate) struct Readers {
     tasks: Vec<JoinHandle<()>>,
     reads: Arc<AtomicU64>,

@@ -1,4 +1,4 @@
-//! A document as one client received it.
+//! One client's replica of a document, built from the updates it received.
 
 use std::collections::HashMap;
 
@@ -22,9 +22,9 @@ pub(crate) struct ClientReplica {
 }
 
 /// A received character.
-pub(crate) struct Arrival {
+pub(crate) struct ReceivedChar {
     pub(crate) author: u64,
-    /// Its clock.
+    /// The character's Yjs clock.
     pub(crate) letter: usize,
     pub(crate) at: Instant,
 }
@@ -45,11 +45,11 @@ impl ClientReplica {
     }
 
     /// Returns the characters first received since the last call.
-    pub(crate) fn take_arrivals(&mut self) -> Vec<Arrival> {
+    pub(crate) fn take_arrivals(&mut self) -> Vec<ReceivedChar> {
         let mut news = Vec::new();
         for (update, at) in self.updates().skip(self.known) {
             for range in validate(update).expect("a valid update").clocks {
-                news.extend((range.start..range.end).map(|clock| Arrival {
+                news.extend((range.start..range.end).map(|clock| ReceivedChar {
                     author: range.client,
                     letter: clock as usize,
                     at,

@@ -1,5 +1,5 @@
-//! Simulated typists: bursts of characters with a few corrections, each on their own line at the end of the
-//! text.
+//! Simulated users who type bursts of characters with occasional corrections. Each user types on a separate
+//! line at the end of the text.
 
 use futures_util::future::{join_all, try_join_all};
 use rustidocs_runtime::rng::{Rng, random_u64};
@@ -15,14 +15,14 @@ use super::meter::Meter;
 /// One typist's results.
 struct TypistResult {
     keystrokes: usize,
-    /// Number of characters typed, and number that were not deleted.
+    /// The number of characters typed, and how many of them remain after deletions.
     letters: usize,
     left: usize,
     /// The connection. It must stay open until everything has arrived.
     _sender: Sender,
 }
 
-/// The users per document and their activity.
+/// The number of users per document and how they type.
 pub(crate) struct Workload {
     pub(crate) clients: usize,
     /// Number of clients that type. The others only read.
@@ -95,7 +95,8 @@ async fn run_typist(
     let mut next = Instant::now() + Duration::from_micros(rng.below(pause_us));
     loop {
         sleep_until(next).await;
-        // Deletions have no clock, so the last keystroke is an insertion, which arrives after all others.
+        // Deletions do not advance the Yjs clock, so end with an insertion, which arrives after all other
+        // edits.
         let is_last = next >= end;
         let update = {
             let mut transaction = doc.transact_mut();

@@ -37,7 +37,7 @@ impl Provider {
     ///
     /// # Errors
     ///
-    /// The provider is unreachable or its metadata is invalid. The message says why.
+    /// Returns a descriptive message if the provider is unreachable or its metadata is invalid.
     pub fn begin<'a>(
         &'a self,
         http: Transport,
@@ -86,7 +86,7 @@ impl Provider {
                 token.claims(&client.id_token_verifier(), &Nonce::new(attempt.nonce)).map_err(error_chain)?;
             let (mut email, mut is_verified, mut name) =
                 (claims.email().cloned(), claims.email_verified(), claims.name().cloned());
-            // A provider may omit these from the token (OpenID Connect Core, 5.4).
+            // A provider may omit these claims from the ID token (OpenID Connect Core, 5.4).
             if email.is_none() {
                 let request = client.user_info(tokens.access_token().clone(), Some(claims.subject().clone()));
                 let info: CoreUserInfoClaims = request
@@ -105,7 +105,8 @@ impl Provider {
         })
     }
 
-    /// Fetches the provider's endpoints and keys, so they are never stale. Sign-ins are rare.
+    /// Fetches the provider's endpoints and keys on every call, so they are never stale. Sign-ins are rare
+    /// enough that caching is unnecessary.
     async fn client(&self, http: Transport, redirect: &str) -> Result<Client, String> {
         let issuer = IssuerUrl::new(self.issuer.clone()).map_err(error_chain)?;
         let metadata = CoreProviderMetadata::discover_async(issuer, &http).await.map_err(error_chain)?;

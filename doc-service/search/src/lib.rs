@@ -40,7 +40,7 @@ impl WordIndex {
     ///
     /// # Errors
     ///
-    /// The search library fails.
+    /// Returns any error from the underlying search library.
     pub fn new() -> Result<WordIndex, Error> {
         let mut schema = Schema::builder();
         let (number, word) =
@@ -80,7 +80,7 @@ impl WordIndex {
     ///
     /// # Errors
     ///
-    /// The search library fails.
+    /// Returns any error from the underlying search library.
     pub fn find(&self, query: &str) -> Result<HashSet<u64>, Error> {
         let starting = |word: &str| -> Box<dyn Query> {
             let bound = |text: &str| Bound::Included(Term::from_field_text(self.word, text));

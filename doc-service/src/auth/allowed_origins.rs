@@ -5,10 +5,11 @@
 //!
 //! - **Cross-origin requests.** A page gets a response only if the service served it, or if `--allow-origin`
 //!   lists its origin.
-//! - **DNS rebinding.** A domain's owner can point it at 127.0.0.1, giving its pages the service's origin.
-//!   While tokens are not required, the service therefore only responds to known host names.
-//! - **Proxies.** A proxy exposes a local-only service to remote users. While tokens are not required,
-//!   requests with proxy headers are rejected. Not every proxy sends them.
+//! - **DNS rebinding.** The owner of a domain can point it at 127.0.0.1, so that its pages have the same
+//!   origin as the service. When tokens are not required, the service therefore only responds to known host
+//!   names.
+//! - **Proxies.** A proxy can expose a local-only service to remote users. When tokens are not required,
+//!   requests with proxy headers are therefore rejected. Note that not every proxy sends these headers.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
@@ -21,7 +22,8 @@ pub struct AllowedOrigins {
     pub origins: Vec<String>,
     /// `--allow-host` values, with the port unless it is the default.
     pub hosts: Vec<String>,
-    /// True if other hosts and proxies are rejected, because tokens are not required.
+    /// True if requests for unknown hosts and proxied requests are rejected, which is the case when tokens
+    /// are not required.
     pub checks_host: bool,
 }
 
@@ -55,7 +57,7 @@ pub enum OriginRejection {
     /// The host name is unknown.
     #[error("host {0} is not allowed; to allow it, start the service with --allow-host {0}")]
     Host(String),
-    /// The request was proxied, and tokens are not required.
+    /// The request came through a proxy, which is not allowed unless the service requires tokens.
     #[error("authentication is required behind a proxy: start the service with --secret-file FILE")]
     Proxy,
     /// The page has a different origin.
@@ -69,16 +71,16 @@ pub enum OriginRejection {
 /// The string is not a valid origin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("expected SCHEME://HOST or SCHEME://HOST:PORT, such as https://docs.example")]
-pub struct BadOrigin;
+pub struct ParseOriginError;
 
 impl AllowedOrigins {
     /// Checks a request's source.
     ///
     /// # Errors
     ///
-    /// [`OriginRejection::Origin`] or [`OriginRejection::Site`] if a page that is not allowed sent it. If
-    /// hosts are checked, [`OriginRejection::Host`] for an unknown host, and [`OriginRejection::Proxy`] if it
-    /// came through a proxy.
+    /// [`OriginRejection::Origin`] or [`OriginRejection::Site`] if the request came from a disallowed origin.
+    /// When host checking is enabled, also [`OriginRejection::Host`] for an unknown host and
+    /// [`OriginRejection::Proxy`] for a proxied request.
     pub fn check(&self, source: RequestSource<'_>) -> Result<AllowedSender, OriginRejection> {
         if self.checks_host && source.has_proxy {
             return Err(OriginRejection::Proxy);
@@ -92,7 +94,7 @@ impl AllowedOrigins {
                 Ok(AllowedSender::Allowed)
             }
             Some(origin) => Err(OriginRejection::Origin(origin.to_owned())),
-            // Other sites can link here.
+            // Allow navigation from links on other sites.
             None if source.mode == Some("navigate") => Ok(AllowedSender::Own),
             None if matches!(source.site, Some("cross-site" | "same-site")) => Err(OriginRejection::Site),
             None => Ok(AllowedSender::Own),
@@ -126,20 +128,20 @@ impl AllowedOrigins {
 ///
 /// # Errors
 ///
-/// [`BadOrigin`] if the string is not a URL with a host, or has a user, wildcard, path or query.
-pub fn normalize_origin(text: &str) -> Result<String, BadOrigin> {
-    let url = Url::parse(text.trim_end_matches('/')).map_err(|_| BadOrigin)?;
+/// [`ParseOriginError`] if the string is not a URL with a host, or has a user, wildcard, path or query.
+pub fn normalize_origin(text: &str) -> Result<String, ParseOriginError> {
+    let url = Url::parse(text.trim_end_matches('/')).map_err(|_| ParseOriginError)?;
     // `Url::origin` does not support app schemes, such as `tauri://localhost`.
     let (host, rest) = (&url[Position::BeforeHost..Position::AfterPort], &url[Position::BeforePath..]);
     if host.is_empty() || text.contains(['@', '*']) || !matches!(rest, "" | "/") {
-        return Err(BadOrigin);
+        return Err(ParseOriginError);
     }
     Ok(format!("{}://{}", url.scheme(), host.to_ascii_lowercase()))
 }
 
-/// Advice for the owner of a rejected page. Remote pages usually come through a proxy that does not forward
-/// the host name. `--allow-host` makes tokens mandatory, while `--allow-origin` would open the service to
-/// everyone.
+/// Returns a configuration hint for a rejected origin. Requests from remote pages usually come through a
+/// proxy that does not forward the host name. `--allow-host` makes tokens mandatory, whereas `--allow-origin`
+/// would open the service to everyone.
 fn hint(origin: &str) -> String {
     let host = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
     match host.filter(|host| !is_local(without_port(host))) {
@@ -257,13 +259,13 @@ mod tests {
     }
 
     #[test]
-    fn origins_are_normalized_like_in_browsers() {
+    fn origin_normalization_matches_browsers() {
         assert_eq!(normalize_origin("HTTP://A.example:80"), Ok("http://a.example".into()));
         assert_eq!(normalize_origin("https://a.example:80"), Ok("https://a.example:80".into()));
         assert_eq!(normalize_origin("tauri://localhost"), Ok("tauri://localhost".into()));
         for bad in ["a.example", "*", "https://", "https://*.a.example", "https://a/b", "https://:80", "://a"]
         {
-            assert_eq!(normalize_origin(bad), Err(BadOrigin), "{bad}");
+            assert_eq!(normalize_origin(bad), Err(ParseOriginError), "{bad}");
         }
     }
 }

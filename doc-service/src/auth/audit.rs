@@ -20,26 +20,30 @@ use super::Claims;
 const KEY: &str = "docs:audit";
 const FAILURES_KEY: &str = "docs:audit:failures";
 
-/// Deduplication window for exports and failures, in milliseconds. API clients repeat them constantly.
+/// Deduplication window for export and failure entries, in milliseconds. API clients tend to generate the
+/// same entries repeatedly.
 const REPEAT_MS: u64 = 10 * 60_000;
 
-/// Maximum distinct exports and failures tracked per window. Further failures are not recorded.
+/// Maximum number of distinct exports and failures tracked per deduplication window. Further failures are not
+/// recorded.
 const REMEMBERED_MAX: usize = 10_000;
 
-/// How long a request waits for its entry. The entry is still written after that.
+/// How long a request waits for its audit entry to be written. After this timeout, the write continues in the
+/// background.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The audit log of a cluster.
 #[derive(Debug)]
 pub struct Audit {
     client: Client,
-    /// The current window's number, and hashes of its exports and failures.
+    /// The index of the current deduplication window, and the hashes of the exports and failures recorded in
+    /// it.
     recent: Mutex<(u64, HashSet<u64>)>,
     hasher: RandomState,
 }
 
 impl Audit {
-    /// Opens the audit log in this client's cluster.
+    /// Opens the audit log using the given cluster client.
     pub fn new(client: Client) -> Audit {
         Audit { client, recent: Mutex::default(), hasher: RandomState::new() }
     }

@@ -2,16 +2,16 @@
 //!
 //! # When a right changes
 //!
-//! A service that changes a link, member or sharing setting notifies the others on `docs:control`. Each
-//! affected connection then rechecks with the cluster. Messages can be lost, so it also rechecks every
-//! [`CHECK_EVERY`].
+//! A service instance that changes a link, member or sharing setting notifies the other instances on
+//! `docs:control`. Each affected connection then rechecks its permissions with the cluster. Because messages
+//! can be lost, connections also recheck every [`CHECK_EVERY`].
 //!
 //! # When the cluster does not answer
 //!
-//! The connection keeps its access and retries every [`AGAIN`]. This is safe because a document's links share
-//! a slot with its log: while the links cannot be read, no edit can be logged either. A room that waits too
-//! long closes all its clients. New connections are only admitted once the cluster responds. Token expiry
-//! does not depend on the cluster.
+//! The connection keeps its access and retries at the [`AGAIN`] interval. This is safe because a document's
+//! links are in the same slot as its update log, so no edit can be logged while the links are unreadable. If
+//! the outage lasts too long, the room disconnects all its clients. New connections are only admitted once
+//! the cluster responds. Token expiry does not depend on the cluster.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ use super::Permissions;
 use super::authorizer::{AccessDenied, Auth};
 use super::claims::{AccessRole, Claims, TokenScope};
 
-/// Interval for rechecking a link without a notification.
+/// Interval for rechecking a share link's permissions even if no change notification arrives.
 const CHECK_EVERY: Duration = Duration::from_secs(10);
 
 /// Retry delay if the cluster did not respond.
@@ -90,7 +90,8 @@ impl Authorization {
         {
             return std::future::pending().await;
         }
-        // From now on no change is missed. Changes since `begin` are found by the first check.
+        // Subscribe first so that no later change is missed. The first check picks up any changes made since
+        // `begin`.
         let mut changes = self.auth.subscribe();
         loop {
             let role = self.auth.role(&self.claims, &self.document);

@@ -15,7 +15,7 @@ use tokio::sync::broadcast;
 
 use super::allowed_origins::AllowedOrigins;
 use super::audit::Audit;
-use super::claims::{AccessRole, BadToken, Claims, TokenScope};
+use super::claims::{AccessRole, Claims, TokenScope, TokenValidationError};
 use super::keys::Keys;
 use super::links::{Links, ShareLink};
 use super::members::Members;
@@ -52,7 +52,7 @@ pub struct Auth {
 pub enum AccessDenied {
     /// There is no valid token.
     #[error(transparent)]
-    Token(#[from] BadToken),
+    Token(#[from] TokenValidationError),
     /// The token has a different scope. Also returned for nonexistent documents, to avoid revealing which ids
     /// are in use.
     #[error("this resource does not exist, or your link or token does not grant access to it")]
@@ -74,7 +74,7 @@ pub enum AccessDenied {
 pub enum ListScope {
     /// All documents in this workspace.
     Workspace(Option<String>),
-    /// Only this one.
+    /// Only the given document.
     Document(DocumentId),
 }
 
@@ -107,9 +107,9 @@ impl Auth {
     pub async fn authenticate(&self, token: Option<&str>, from: String) -> Result<Claims, AccessDenied> {
         let mut claims = Claims { from, ..Claims::unrestricted() };
         let Some(keys) = &self.keys else { return Ok(claims) };
-        let token = token.filter(|token| !token.is_empty()).ok_or(BadToken::Missing)?;
+        let token = token.filter(|token| !token.is_empty()).ok_or(TokenValidationError::Missing)?;
         let mut checked = keys.check(token, now_s());
-        if matches!(checked, Err(BadToken::Algorithm | BadToken::Signature))
+        if matches!(checked, Err(TokenValidationError::Algorithm | TokenValidationError::Signature))
             && keys.fetch_missing_key(token).await
         {
             checked = keys.check(token, now_s());
@@ -128,13 +128,13 @@ impl Auth {
         entered
     }
 
-    /// Returns a member's current permissions. For other tokens, permissions never change.
+    /// Returns up-to-date permissions for a member's token. The permissions of other tokens never change.
     async fn current(&self, claims: &Claims) -> Result<Claims, AccessDenied> {
         let Some(pass) = &claims.pass else { return Ok(claims.clone()) };
         match self.members.find(claims.member().unwrap_or_default(), pass).await? {
-            Some((_, Some(pass))) if pass.is_invitation => Err(BadToken::Invitation.into()),
+            Some((_, Some(pass))) if pass.is_invitation => Err(TokenValidationError::Invitation.into()),
             Some((member, Some(_))) => Ok(claims.clone().with_member(&member)),
-            _ => Err(BadToken::SignedOut.into()),
+            _ => Err(TokenValidationError::SignedOut.into()),
         }
     }
 
@@ -151,7 +151,7 @@ impl Auth {
         }
     }
 
-    /// Returns the role in a document, if there is one.
+    /// Returns the caller's role for a document, if any.
     ///
     /// # Errors
     ///
@@ -159,10 +159,11 @@ impl Auth {
     /// expired or revoked, [`AccessDenied::Away`] if the cluster is unavailable.
     pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
         if claims.is_expired(now_s()) {
-            return Err(BadToken::Expired.into());
+            return Err(TokenValidationError::Expired.into());
         }
         match (&claims.scope, &claims.link) {
-            // Links do not cover subdocuments, because a guest could fill the disk with them.
+            // Share links do not grant access to subdocuments, because a guest could fill the disk by
+            // creating them.
             (TokenScope::Document(own), Some(link)) if own == document => {
                 self.link_role(document, link).await
             }
@@ -193,39 +194,41 @@ impl Auth {
         }
     }
 
-    /// Returns a link's effective role: the lowest of its own and all its creators'.
+    /// Returns a link's effective role, which is the lowest of the link's own role and the roles of all its
+    /// creators.
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Token`] if any of them has lost access, [`AccessDenied::Away`] if the cluster is
-    /// unavailable.
+    /// [`AccessDenied::Token`] if any of the link's creators has lost access, [`AccessDenied::Away`] if the
+    /// cluster is unavailable.
     pub async fn link_role(&self, document: &DocumentId, id: &str) -> Result<AccessRole, AccessDenied> {
         let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
         for _ in 0..LINK_CHAIN_MAX {
-            let link = self.links.find(document, &id).await?.ok_or(BadToken::Revoked)?;
+            let link = self.links.find(document, &id).await?.ok_or(TokenValidationError::Revoked)?;
             if link.expires.is_some_and(|expires| expires <= now_s()) {
-                return Err(BadToken::Expired.into());
+                return Err(TokenValidationError::Expired.into());
             }
             role = role.min(link.role);
             match (link.by_link, link.by_member) {
                 (Some(maker), _) => id = maker,
                 (None, None) => return Ok(role),
                 (None, Some(maker)) => {
-                    let (member, _) = self.members.find(&maker, "").await?.ok_or(BadToken::Revoked)?;
+                    let (member, _) =
+                        self.members.find(&maker, "").await?.ok_or(TokenValidationError::Revoked)?;
                     return match self
                         .role_by_scope(&Claims::unrestricted().with_member(&member), document)
                         .await
                     {
-                        Err(AccessDenied::Elsewhere) => Err(BadToken::Revoked.into()),
+                        Err(AccessDenied::Elsewhere) => Err(TokenValidationError::Revoked.into()),
                         of_maker => Ok(role.min(of_maker?)),
                     };
                 }
             }
         }
-        Err(BadToken::Revoked.into())
+        Err(TokenValidationError::Revoked.into())
     }
 
-    /// Requires at least this role in a document.
+    /// Checks that the caller has at least the given role for a document.
     ///
     /// # Errors
     ///
@@ -239,7 +242,8 @@ impl Auth {
         require_at_least(self.role(claims, document).await?, needed)
     }
 
-    /// Returns the role that the caller had in a deleted document. Its links were deleted with it.
+    /// Returns the role that the caller had for a deleted document. Share links no longer apply, because they
+    /// are deleted with the document.
     pub fn role_in_deleted(&self, claims: &Claims, meta: &Meta) -> Option<AccessRole> {
         let covers = match &claims.scope {
             TokenScope::Everything | TokenScope::Workspace(_) => return role_in(claims, meta),
@@ -267,13 +271,13 @@ impl Auth {
         }))
     }
 
-    /// Returns true if the service has members and the caller can see them.
+    /// Returns true if the service has members and the caller is allowed to list them.
     pub fn can_view_team(&self, claims: &Claims) -> bool {
         self.supports_links()
             && (claims.member().is_some() || self.require_global_role(claims, AccessRole::Admin).is_ok())
     }
 
-    /// Requires at least this role globally.
+    /// Checks that the caller has at least the given role for the whole service.
     ///
     /// # Errors
     ///
@@ -286,7 +290,7 @@ impl Auth {
         }
     }
 
-    /// Checks that the caller can create a document. Returns its workspace.
+    /// Checks that the caller can create a document. Returns the workspace to create it in.
     ///
     /// # Errors
     ///
@@ -429,7 +433,7 @@ impl Auth {
     }
 }
 
-/// Returns a global or workspace token's role in a listed document.
+/// Returns the role that a global or workspace token grants for a listed document.
 pub fn role_in(claims: &Claims, meta: &Meta) -> Option<AccessRole> {
     match (&claims.scope, &meta.sharing) {
         (TokenScope::Everything, _) => Some(claims.role),

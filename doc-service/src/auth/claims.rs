@@ -49,9 +49,9 @@ pub struct Claims {
     pub from: String,
 }
 
-/// Reasons for rejecting a token. None of them includes the token.
+/// Reasons for rejecting a token. The error messages never include the token itself.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum BadToken {
+pub enum TokenValidationError {
     /// There is no token.
     #[error("a token is required: open a link that was shared with you")]
     Missing,
@@ -73,10 +73,10 @@ pub enum BadToken {
     /// The token is not valid yet.
     #[error("the token is not valid yet")]
     Early,
-    /// Its link was revoked, or its document was deleted.
+    /// The token's share link was revoked, or its document was deleted.
     #[error("this link was revoked: ask for a new one")]
     Revoked,
-    /// Its member was removed, or has signed out.
+    /// The member that the token belongs to was removed or has signed out.
     #[error("you were signed out, or no longer have access")]
     SignedOut,
     /// The invitation was already used or has expired.
@@ -99,7 +99,8 @@ impl Claims {
         let workspace = TokenScope::Workspace(DEFAULT_WORKSPACE.to_owned());
         let identity = Some(Identity { name: Some(member.name.clone()), id: Some(member.id.clone()) });
         let scope = if member.role == AccessRole::Admin { TokenScope::Everything } else { workspace };
-        // Only a credential marks the id as a member's. A link's creator is looked up without one.
+        // An id is only treated as a member id if `pass` is set. A link's creator is looked up without a
+        // credential, so default to an empty one.
         let pass = Some(self.pass.unwrap_or_default());
         Claims { scope, role: member.role, identity, link: None, pass, ..self }
     }
@@ -113,12 +114,14 @@ impl Claims {
     ///
     /// # Errors
     ///
-    /// [`BadToken::Claim`] if a claim is missing or invalid, [`BadToken::Early`] or [`BadToken::Expired`] if
-    /// the token is not valid at `now_s`.
-    pub fn read(raw_claims: &RawClaims, now_s: u64) -> Result<Claims, BadToken> {
+    /// [`TokenValidationError::Claim`] if a claim is missing or invalid, [`TokenValidationError::Early`] or
+    /// [`TokenValidationError::Expired`] if the token is not valid at `now_s`.
+    pub fn read(raw_claims: &RawClaims, now_s: u64) -> Result<Claims, TokenValidationError> {
         let role = string_claim(raw_claims, "role", "role must be a string")?
-            .ok_or(BadToken::Claim("role is missing"))?;
-        let role = role.parse().map_err(|_| BadToken::Claim("role must be read, comment, write or admin"))?;
+            .ok_or(TokenValidationError::Claim("role is missing"))?;
+        let role = role
+            .parse()
+            .map_err(|_| TokenValidationError::Claim("role must be read, comment, write or admin"))?;
         let name = validate_user(string_claim(raw_claims, "name", "name must be a string")?)?;
         let id = validate_user(string_claim(raw_claims, "sub", "sub must be a string")?)?;
         let expires = time_claim(raw_claims, "exp", "exp must be a timestamp")?;
@@ -128,17 +131,17 @@ impl Claims {
             None | Some(Value::Null | Value::Bool(false)) => None,
             Some(Value::Bool(true)) if matches!(scope, TokenScope::Document(_)) => {
                 let id = string_claim(raw_claims, "jti", "jti must be a string")?;
-                Some(id.ok_or(BadToken::Claim("jti is required for links"))?)
+                Some(id.ok_or(TokenValidationError::Claim("jti is required for links"))?)
             }
-            Some(_) => return Err(BadToken::Claim("link must be true, and requires document")),
+            Some(_) => return Err(TokenValidationError::Claim("link must be true, and requires document")),
         };
         if begins.is_some_and(|begins| begins > now_s + CLOCK_SKEW_S) {
-            return Err(BadToken::Early);
+            return Err(TokenValidationError::Early);
         }
         let pass = string_claim(raw_claims, "rustidocs_pass", "rustidocs_pass must be a string")?;
         let identity = Some(Identity { name, id });
         let claims = Claims { scope, role, identity, expires, link, pass, from: String::new() };
-        if claims.is_expired(now_s) { Err(BadToken::Expired) } else { Ok(claims) }
+        if claims.is_expired(now_s) { Err(TokenValidationError::Expired) } else { Ok(claims) }
     }
 
     /// Returns true if the claims have expired.
@@ -146,8 +149,8 @@ impl Claims {
         self.expires.is_some_and(|expires| expires <= now_s)
     }
 
-    /// Returns a key that distinguishes users: the token's id, or else all its claims. Everyone sharing a
-    /// link thus counts as one user. `None` if tokens are not required.
+    /// Returns a key that identifies the user: the id in the token or, if there is none, all of its claims.
+    /// All users of a share link therefore count as one user. Returns `None` if tokens are not required.
     pub fn holder(&self) -> Option<String> {
         let identity = self.identity.as_ref()?;
         let id = identity.id.as_ref().map(|id| format!("id {id}"));
@@ -189,64 +192,72 @@ impl Claims {
     }
 }
 
-fn scope(raw_claims: &RawClaims) -> Result<TokenScope, BadToken> {
+fn scope(raw_claims: &RawClaims) -> Result<TokenScope, TokenValidationError> {
     let document = string_claim(raw_claims, "document", "document must be a string")?;
     let workspace = string_claim(raw_claims, "workspace", "workspace must be a string")?;
     let everything = match raw_claims.get("everything") {
         None | Some(Value::Null) => false,
         Some(Value::Bool(true)) => true,
-        Some(_) => return Err(BadToken::Claim("`everything` must be true")),
+        Some(_) => return Err(TokenValidationError::Claim("`everything` must be true")),
     };
     match (document, patterns(raw_claims)?, workspace, everything) {
-        (Some(id), None, None, false) => {
-            Ok(TokenScope::Document(id.parse().map_err(|_| BadToken::Claim("document must be a valid id"))?))
-        }
+        (Some(id), None, None, false) => Ok(TokenScope::Document(
+            id.parse().map_err(|_| TokenValidationError::Claim("document must be a valid id"))?,
+        )),
         (None, Some(patterns), None, false) => Ok(TokenScope::Documents(patterns)),
         (None, None, Some(workspace), false) if !workspace.is_empty() => Ok(TokenScope::Workspace(workspace)),
         (None, None, None, true) => Ok(TokenScope::Everything),
         (None, None, None, false) if raw_claims.get("metrics") == Some(&json!(true)) => {
             Ok(TokenScope::Metrics)
         }
-        _ => Err(BadToken::Claim("exactly one of document, documents, workspace or everything is required")),
+        _ => Err(TokenValidationError::Claim(
+            "exactly one of document, documents, workspace or everything is required",
+        )),
     }
 }
 
 /// Parses the `documents` claim. The token size limit caps the list.
-fn patterns(raw_claims: &RawClaims) -> Result<Option<Vec<Pattern>>, BadToken> {
+fn patterns(raw_claims: &RawClaims) -> Result<Option<Vec<Pattern>>, TokenValidationError> {
     let Some(list) = raw_claims.get("documents").filter(|list| !list.is_null()) else { return Ok(None) };
     let pattern = |entry: &Value| entry.as_str()?.parse().ok();
     let patterns = list.as_array().and_then(|list| list.iter().map(pattern).collect::<Option<_>>());
-    patterns.map(Some).ok_or(BadToken::Claim("documents must be a list of ids or prefixes such as project/*"))
+    patterns
+        .map(Some)
+        .ok_or(TokenValidationError::Claim("documents must be a list of ids or prefixes such as project/*"))
 }
 
 fn string_claim(
     raw_claims: &RawClaims,
     name: &str,
     otherwise: &'static str,
-) -> Result<Option<String>, BadToken> {
+) -> Result<Option<String>, TokenValidationError> {
     match raw_claims.get(name) {
         None | Some(Value::Null) => Ok(None),
         Some(Value::String(text)) => Ok(Some(text.clone())),
-        Some(_) => Err(BadToken::Claim(otherwise)),
+        Some(_) => Err(TokenValidationError::Claim(otherwise)),
     }
 }
 
 /// Parses a timestamp. RFC 7519 allows fractions.
-fn time_claim(raw_claims: &RawClaims, name: &str, otherwise: &'static str) -> Result<Option<u64>, BadToken> {
+fn time_claim(
+    raw_claims: &RawClaims,
+    name: &str,
+    otherwise: &'static str,
+) -> Result<Option<u64>, TokenValidationError> {
     match raw_claims.get(name) {
         None | Some(Value::Null) => Ok(None),
         Some(value) => {
             let whole = |time: f64| (time >= 0.0 && time < u64::MAX as f64).then_some(time as u64);
             let time = value.as_u64().or_else(|| value.as_f64().and_then(whole));
-            time.map(Some).ok_or(BadToken::Claim(otherwise))
+            time.map(Some).ok_or(TokenValidationError::Claim(otherwise))
         }
     }
 }
 
-fn validate_user(text: Option<String>) -> Result<Option<String>, BadToken> {
+fn validate_user(text: Option<String>) -> Result<Option<String>, TokenValidationError> {
     match text {
         Some(text) if !is_valid_user(&text) => {
-            Err(BadToken::Claim("a name is empty, is too long, or contains control characters"))
+            Err(TokenValidationError::Claim("a name is empty, is too long, or contains control characters"))
         }
         text => Ok(text),
     }

@@ -4,7 +4,7 @@ use super::*;
 
 const NOW_S: u64 = 1_000_000;
 
-fn read(raw_claims: Value) -> Result<Claims, BadToken> {
+fn read(raw_claims: Value) -> Result<Claims, TokenValidationError> {
     Claims::read(raw_claims.as_object().unwrap(), NOW_S)
 }
 
@@ -70,8 +70,8 @@ fn token_is_valid_between_nbf_and_exp() {
     let at = |exp: f64, nbf: u64| read(json!({ "document": "a", "role": "read", "exp": exp, "nbf": nbf }));
     let now = NOW_S as f64;
     assert!(at(now + 1.0, NOW_S).is_ok());
-    assert_eq!(at(now, NOW_S), Err(BadToken::Expired));
-    assert_eq!(at(now + 0.5, NOW_S), Err(BadToken::Expired));
+    assert_eq!(at(now, NOW_S), Err(TokenValidationError::Expired));
+    assert_eq!(at(now + 0.5, NOW_S), Err(TokenValidationError::Expired));
     assert!(at(now + 1.0, NOW_S + CLOCK_SKEW_S).is_ok(), "clocks differ a little");
-    assert_eq!(at(now + 9e9, NOW_S + CLOCK_SKEW_S + 1), Err(BadToken::Early));
+    assert_eq!(at(now + 9e9, NOW_S + CLOCK_SKEW_S + 1), Err(TokenValidationError::Early));
 }

@@ -54,7 +54,7 @@ pub struct TokenFlags {
 /// Returns the token or the link.
 ///
 /// # Errors
-/// The secret cannot be read. The error is a one-sentence terminal message.
+/// Fails if the secret cannot be read. The error is a one-sentence message suitable for the terminal.
 pub fn run(flags: TokenFlags) -> Result<String, String> {
     let TokenFlags { document, documents, workspace, role, name, id, expires, secret_file, url, .. } = flags;
     let keys = Keys::from_secret_file(&secret_file).map_err(|error| error.to_string())?;

@@ -14,13 +14,13 @@ use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, deco
 use rustidocs_runtime::{fs, rng};
 use shared::limits::{TOKEN_BYTES_MAX, TOKEN_SECRET_BYTES_MIN};
 
-use super::claims::{BadToken, Claims, RawClaims};
+use super::claims::{Claims, RawClaims, TokenValidationError};
 use super::jwks::{Jwks, JwksSettings};
 use super::public_key::PublicKey;
 use super::settings::AuthSettings;
 use super::signature;
 
-/// The expected audience, if a token has one.
+/// The expected value of a token's `aud` claim, if present.
 pub const AUDIENCE: &str = "rustidocs";
 
 /// The service's token keys.
@@ -37,9 +37,9 @@ struct Secret {
     checks: DecodingKey,
 }
 
-/// An unusable key.
+/// An error loading a key.
 #[derive(Debug, thiserror::Error)]
-pub enum BadKey {
+pub enum KeyLoadError {
     /// The key file cannot be read or created.
     #[error("{}: {error}", .path.display())]
     File {
@@ -69,14 +69,18 @@ impl Keys {
     ///
     /// # Errors
     ///
-    /// [`BadKey::File`] if a file cannot be read or created, [`BadKey::Short`] if the secret is too short,
-    /// [`BadKey::Public`] if the public key is unusable, [`BadKey::Jwks`] if the JWKS has no usable key.
-    pub async fn open(settings: &AuthSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
+    /// [`KeyLoadError::File`] if a file cannot be read or created, [`KeyLoadError::Short`] if the secret is
+    /// too short, [`KeyLoadError::Public`] if the public key is unusable, [`KeyLoadError::Jwks`] if the JWKS
+    /// has no usable key.
+    pub async fn open(
+        settings: &AuthSettings,
+        made: impl FnOnce(&Path),
+    ) -> Result<Option<Keys>, KeyLoadError> {
         if settings.secret_file.is_none() && settings.public_key.is_none() && settings.jwks.is_none() {
             return Ok(None);
         }
         if let Some(path) = settings.secret_file.as_ref().filter(|path| is_missing(path)) {
-            create_secret_file(path).map_err(|error| BadKey::File { path: path.clone(), error })?;
+            create_secret_file(path).map_err(|error| KeyLoadError::File { path: path.clone(), error })?;
             made(path);
         }
         let mut keys = match &settings.secret_file {
@@ -85,7 +89,7 @@ impl Keys {
         };
         keys.public = settings.public_key.as_deref().map(public_key).transpose()?;
         if let Some(jwks) = &settings.jwks {
-            keys.jwks = Some(Jwks::open(jwks.clone()).await.map_err(BadKey::Jwks)?);
+            keys.jwks = Some(Jwks::open(jwks.clone()).await.map_err(KeyLoadError::Jwks)?);
         }
         signature::install();
         Ok(Some(keys))
@@ -95,10 +99,10 @@ impl Keys {
     ///
     /// # Errors
     ///
-    /// [`BadKey::File`] if the file cannot be read, [`BadKey::Short`] if the secret has fewer than
-    /// [`TOKEN_SECRET_BYTES_MIN`] bytes.
-    pub fn from_secret_file(path: &Path) -> Result<Keys, BadKey> {
-        let text = fs::read(path).map_err(|error| BadKey::File { path: path.to_owned(), error })?;
+    /// [`KeyLoadError::File`] if the file cannot be read, [`KeyLoadError::Short`] if the secret has fewer
+    /// than [`TOKEN_SECRET_BYTES_MIN`] bytes.
+    pub fn from_secret_file(path: &Path) -> Result<Keys, KeyLoadError> {
+        let text = fs::read(path).map_err(|error| KeyLoadError::File { path: path.to_owned(), error })?;
         let secret = text.trim_ascii();
         let key = || {
             Some(Secret {
@@ -111,7 +115,7 @@ impl Keys {
                 signature::install();
                 Ok(Keys { secret: Some(secret), public: None, jwks: None })
             }
-            None => Err(BadKey::Short(path.to_owned())),
+            None => Err(KeyLoadError::Short(path.to_owned())),
         }
     }
 
@@ -130,18 +134,18 @@ impl Keys {
     ///
     /// # Errors
     ///
-    /// [`BadToken::Malformed`] if it is too long or not a JWT, [`BadToken::Algorithm`] if there is no key for
-    /// it, [`BadToken::Signature`] if the signature is wrong. Also fails on a wrong audience, or with any
-    /// error from [`Claims::read`].
-    pub fn check(&self, token: &str, now_s: u64) -> Result<Claims, BadToken> {
+    /// [`TokenValidationError::Malformed`] if it is too long or not a JWT,
+    /// [`TokenValidationError::Algorithm`] if there is no key for it, [`TokenValidationError::Signature`] if
+    /// the signature is wrong. Also fails on a wrong audience, or with any error from [`Claims::read`].
+    pub fn check(&self, token: &str, now_s: u64) -> Result<Claims, TokenValidationError> {
         if token.len() > TOKEN_BYTES_MAX {
-            return Err(BadToken::Malformed);
+            return Err(TokenValidationError::Malformed);
         }
         // The header only selects one of our keys. Each key has one algorithm, so a token cannot use a public
         // key as a secret.
         let head = decode_header(token).map_err(|error| match error.kind() {
-            ErrorKind::Json(_) => BadToken::Algorithm,
-            _ => BadToken::Malformed,
+            ErrorKind::Json(_) => TokenValidationError::Algorithm,
+            _ => TokenValidationError::Malformed,
         })?;
         let mut validation = Validation::new(head.alg);
         // `Claims::read` checks timestamps against the `rustidocs_runtime` clock.
@@ -150,7 +154,8 @@ impl Keys {
         validation.set_audience(&[AUDIENCE]);
         let published = self.jwks.as_ref().and_then(|jwks| Some((jwks.key(&head)?, &jwks.settings)));
         let key = match &published {
-            // These keys also sign for other services, so the token must name this one as its audience.
+            // These keys also sign tokens for other services, so the token must list this service as its
+            // audience.
             Some((key, JwksSettings { audience, issuer, .. })) => {
                 validation.set_audience(&[audience]);
                 validation.set_required_spec_claims(&["aud"]);
@@ -165,7 +170,7 @@ impl Keys {
                 self.public.as_ref().filter(|public| public.algorithm == head.alg).map(|public| &public.key)
             }
         };
-        let checked = decode::<RawClaims>(token, key.ok_or(BadToken::Algorithm)?, &validation);
+        let checked = decode::<RawClaims>(token, key.ok_or(TokenValidationError::Algorithm)?, &validation);
         Claims::read(&checked.map_err(|error| token_error(error.kind()))?.claims, now_s)
     }
 
@@ -189,15 +194,15 @@ impl Keys {
     }
 }
 
-fn token_error(error: &ErrorKind) -> BadToken {
+fn token_error(error: &ErrorKind) -> TokenValidationError {
     let claim = match error {
-        ErrorKind::InvalidSignature => return BadToken::Signature,
+        ErrorKind::InvalidSignature => return TokenValidationError::Signature,
         ErrorKind::InvalidAudience => "aud",
         ErrorKind::InvalidIssuer => "iss",
         ErrorKind::InvalidClaimFormat(claim) | ErrorKind::MissingRequiredClaim(claim) => claim.as_str(),
-        _ => return BadToken::Malformed,
+        _ => return TokenValidationError::Malformed,
     };
-    BadToken::Claim(match claim {
+    TokenValidationError::Claim(match claim {
         "iss" => "iss does not match the trusted issuer",
         _ => "aud does not include this service",
     })
@@ -218,9 +223,10 @@ pub(crate) fn new_secret() -> io::Result<String> {
     Ok(format!("k{}", URL_SAFE_NO_PAD.encode(bits)))
 }
 
-fn public_key(path: &Path) -> Result<PublicKey, BadKey> {
-    let text = fs::read_to_string(path).map_err(|error| BadKey::File { path: path.to_owned(), error })?;
-    PublicKey::from_pem(&text).ok_or_else(|| BadKey::Public(path.to_owned()))
+fn public_key(path: &Path) -> Result<PublicKey, KeyLoadError> {
+    let text =
+        fs::read_to_string(path).map_err(|error| KeyLoadError::File { path: path.to_owned(), error })?;
+    PublicKey::from_pem(&text).ok_or_else(|| KeyLoadError::Public(path.to_owned()))
 }
 
 #[cfg(test)]

@@ -12,8 +12,8 @@ use crate::auth::public_key::ED25519_DER;
 
 const SECRET: &str = "0123456789abcdef0123456789abcdef";
 
-/// Loads keys. Only a JWKS would block.
-fn open(settings: &AuthSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
+/// Loads the keys. This only blocks if a JWKS has to be fetched.
+fn open(settings: &AuthSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, KeyLoadError> {
     Keys::open(settings, made).now_or_never().unwrap()
 }
 
@@ -72,32 +72,38 @@ fn forged_tokens_are_rejected() {
     let public = STANDARD.decode(pem.lines().nth(1).unwrap()).unwrap();
     let other = json!({ "everything": true, "role": "admin", "aud": "shop" });
     for (forged, why) in [
-        (token(&json!({ "alg": "none" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
-        (token(&json!({ "alg": "NONE" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
-        (token(&json!({ "typ": "JWT" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
+        (token(&json!({ "alg": "none" }), &raw_claims, |_| Vec::new()), TokenValidationError::Algorithm),
+        (token(&json!({ "alg": "NONE" }), &raw_claims, |_| Vec::new()), TokenValidationError::Algorithm),
+        (token(&json!({ "typ": "JWT" }), &raw_claims, |_| Vec::new()), TokenValidationError::Algorithm),
         // Uses the public key as an HMAC secret.
-        (signed(json!({ "alg": "HS256" }), pem.as_bytes()), BadToken::Signature),
-        (signed(json!({ "alg": "HS256" }), pem.trim().as_bytes()), BadToken::Signature),
-        (signed(json!({ "alg": "HS256" }), &public), BadToken::Signature),
-        (signed(json!({ "alg": "HS256" }), &public[12..]), BadToken::Signature),
-        (signed(json!({ "alg": "EdDSA" }), SECRET.as_bytes()), BadToken::Signature),
-        (signed(json!({ "alg": "HS512" }), SECRET.as_bytes()), BadToken::Algorithm),
-        (signed(json!({ "alg": "RS256" }), SECRET.as_bytes()), BadToken::Algorithm),
-        (signed(json!({ "alg": "HS256" }), b"another secret, as long as the first"), BadToken::Signature),
-        (signed(json!({ "alg": "HS256", "crit": ["exp"] }), SECRET.as_bytes()), BadToken::Malformed),
+        (signed(json!({ "alg": "HS256" }), pem.as_bytes()), TokenValidationError::Signature),
+        (signed(json!({ "alg": "HS256" }), pem.trim().as_bytes()), TokenValidationError::Signature),
+        (signed(json!({ "alg": "HS256" }), &public), TokenValidationError::Signature),
+        (signed(json!({ "alg": "HS256" }), &public[12..]), TokenValidationError::Signature),
+        (signed(json!({ "alg": "EdDSA" }), SECRET.as_bytes()), TokenValidationError::Signature),
+        (signed(json!({ "alg": "HS512" }), SECRET.as_bytes()), TokenValidationError::Algorithm),
+        (signed(json!({ "alg": "RS256" }), SECRET.as_bytes()), TokenValidationError::Algorithm),
+        (
+            signed(json!({ "alg": "HS256" }), b"another secret, as long as the first"),
+            TokenValidationError::Signature,
+        ),
+        (
+            signed(json!({ "alg": "HS256", "crit": ["exp"] }), SECRET.as_bytes()),
+            TokenValidationError::Malformed,
+        ),
         (
             token(&json!({ "alg": "EdDSA" }), &raw_claims, |message| pair.sign(message).as_ref().to_vec()),
-            BadToken::Signature,
+            TokenValidationError::Signature,
         ),
-        (format!("{message}."), BadToken::Signature),
-        (message.to_owned(), BadToken::Malformed),
-        (format!("{message}x.{signature}"), BadToken::Signature),
-        (format!("{good}.{good}"), BadToken::Malformed),
-        (String::new(), BadToken::Malformed),
-        ("x".repeat(TOKEN_BYTES_MAX + 1), BadToken::Malformed),
+        (format!("{message}."), TokenValidationError::Signature),
+        (message.to_owned(), TokenValidationError::Malformed),
+        (format!("{message}x.{signature}"), TokenValidationError::Signature),
+        (format!("{good}.{good}"), TokenValidationError::Malformed),
+        (String::new(), TokenValidationError::Malformed),
+        ("x".repeat(TOKEN_BYTES_MAX + 1), TokenValidationError::Malformed),
         (
             token(&json!({ "alg": "HS256" }), &other, hs256(SECRET.as_bytes())),
-            BadToken::Claim("aud does not include this service"),
+            TokenValidationError::Claim("aud does not include this service"),
         ),
     ] {
         assert_eq!(keys.check(&forged, 0), Err(why), "{forged}");

@@ -6,16 +6,16 @@ const SECONDS_MAX: u64 = 10 * 366 * 24 * 3_600;
 /// The string is not a valid lifetime.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("expected a duration of up to ten years, such as 7d (units: m, h, d, w)")]
-pub struct BadLifetime;
+pub struct LifetimeError;
 
 /// Parses a duration such as `7d` or `1h 30m` into seconds.
 ///
 /// # Errors
 ///
 /// The string is not a duration, or is under a second or over ten years.
-pub fn parse_seconds(text: &str) -> Result<u64, BadLifetime> {
+pub fn parse_seconds(text: &str) -> Result<u64, LifetimeError> {
     let seconds = humantime::parse_duration(text).ok().map(|time| time.as_secs());
-    seconds.filter(|seconds| (1..=SECONDS_MAX).contains(seconds)).ok_or(BadLifetime)
+    seconds.filter(|seconds| (1..=SECONDS_MAX).contains(seconds)).ok_or(LifetimeError)
 }
 
 #[cfg(test)]
@@ -27,7 +27,7 @@ mod tests {
         assert_eq!(parse_seconds("7d"), Ok(604_800));
         assert_eq!(parse_seconds("90m"), Ok(5_400));
         for bad in ["", "7", "d", "0d", "-1d", "11y", "99999999999999999999d", "11000d"] {
-            assert_eq!(parse_seconds(bad), Err(BadLifetime), "{bad}");
+            assert_eq!(parse_seconds(bad), Err(LifetimeError), "{bad}");
         }
     }
 }

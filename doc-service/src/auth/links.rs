@@ -26,10 +26,10 @@ pub struct ShareLink {
     pub created: u64,
     /// Expiry, in Unix seconds.
     pub expires: Option<u64>,
-    /// The member who created the link. It never grants more than they have.
+    /// The member who created the link. The link never grants more access than that member has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_member: Option<String>,
-    /// The link used to create this one. It never grants more than that link.
+    /// The parent link that was used to create this link. A link never grants more access than its parent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_link: Option<String>,
 }
@@ -109,8 +109,8 @@ impl Links {
         Ok(Some(link))
     }
 
-    /// Changes a link's role and returns the link. A user who raises the role becomes its creator. Returns
-    /// `None` if it does not exist or is revoked concurrently.
+    /// Changes a link's role and returns the link. A user who upgrades the role is recorded as the link's
+    /// creator. Returns `None` if the link does not exist or is revoked concurrently.
     ///
     /// # Errors
     ///

@@ -30,12 +30,12 @@ pub struct Members(Client);
 /// A session, an API token, or an invitation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberCredential {
-    /// True if it can only be exchanged for a session, once.
+    /// True for an invitation, which can only be used once, to obtain a session.
     pub is_invitation: bool,
     /// Expiry, in Unix seconds.
     pub expires: Option<u64>,
-    /// The member who created an invitation. Invitations for others lapse when that member is no longer an
-    /// administrator.
+    /// The member who created the invitation. An invitation for another user becomes invalid once its creator
+    /// is no longer an administrator.
     pub by: Option<String>,
 }
 
@@ -58,7 +58,7 @@ pub struct Team(pub BTreeMap<String, Account>);
 /// Reasons why a member update fails.
 #[derive(Debug, thiserror::Error)]
 pub enum MemberError {
-    /// There is no such member, or it was removed.
+    /// The member does not exist or was removed.
     #[error("member not found")]
     Unknown,
     /// The change conflicts with the team's current state. Holds the reason.
@@ -189,7 +189,7 @@ impl Team {
     ///
     /// # Errors
     ///
-    /// There is none with this id.
+    /// No active member has this id.
     pub fn account(&mut self, id: &str) -> Result<&mut Account, MemberError> {
         self.0
             .get_mut(id)

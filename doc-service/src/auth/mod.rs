@@ -40,7 +40,7 @@ mod signature;
 pub use authorization::Authorization;
 pub use authorizer::{AccessDenied, Auth};
 pub use claims::{AccessRole, Claims, Identity};
-pub use keys::{BadKey, Keys};
+pub use keys::{KeyLoadError, Keys};
 pub use permits::{PermitPool, PoolPermit};
 
 /// An open connection's permissions for its document.

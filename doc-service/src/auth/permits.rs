@@ -1,7 +1,7 @@
 //! Permits for memory-heavy or slow work. The pool is shared, with a per-user cap.
 //!
-//! Permits are granted in FIFO order. A user first acquires from their own share, so they never have more
-//! than that in the global queue.
+//! Permits are granted in FIFO order. A user must acquire a per-user permit first, so the per-user cap also
+//! limits how many requests they have in the global queue.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -14,7 +14,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub struct PermitPool {
     all: Arc<Semaphore>,
     per_person: usize,
-    /// The share of each [holder](super::Claims::holder) that holds or is waiting for a permit.
+    /// The per-user semaphore of each [holder](super::Claims::holder) that has a permit or is waiting for
+    /// one.
     shares: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
 }
 

@@ -40,7 +40,8 @@ impl PublicKey {
             let is_whole = point.len() == 1 + 2 * COORDINATE_BYTES;
             is_whole.then(|| (Algorithm::ES256, DecodingKey::from_ec_der(point)))?
         } else {
-            // Both lengths take two bytes. They only take one if the key is far too short.
+            // Both length fields are two bytes long. A one-byte length only occurs in keys that are far too
+            // short.
             let [0x30, 0x82, _, _, rest @ ..] = &der[..] else { return None };
             let [_, _, 0, key @ ..] = rest.strip_prefix(RSA_DER)? else { return None };
             (Algorithm::RS256, DecodingKey::from_rsa_der(key))
@@ -48,8 +49,8 @@ impl PublicKey {
         Some(PublicKey { algorithm, key })
     }
 
-    /// Parses a JWK (RFC 7517). Returns `None` for other key types or uses, including shared secrets: anyone
-    /// who can fetch one could sign.
+    /// Parses a JWK (RFC 7517). Returns `None` for unsupported key types or uses. Shared secrets are
+    /// unsupported because anyone who can fetch the key could sign tokens.
     pub(super) fn from_jwk(jwk: &Value) -> Option<PublicKey> {
         let text = |name: &str| jwk.get(name)?.as_str();
         let bytes = |name: &str| URL_SAFE_NO_PAD.decode(text(name)?.trim_end_matches('=')).ok();

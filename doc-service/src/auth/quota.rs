@@ -1,8 +1,9 @@
 //! Per-user concurrency quotas. They are lower than the service-wide limits, so one user cannot starve the
 //! rest.
 //!
-//! The last user to leave a document or spreadsheet keeps the permit until it closes here or another user
-//! joins. Otherwise a user could open one document after another, and each would stay open for a while.
+//! The last user to leave a document or spreadsheet keeps their permit until this service closes the document
+//! or another user joins. Otherwise, a user could bypass the quota by opening documents in quick succession,
+//! since each one stays open for a while.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -23,7 +24,7 @@ pub struct Quotas {
 #[derive(Debug, Default)]
 struct Usage {
     connections: usize,
-    /// Number of browsers per spreadsheet.
+    /// Number of web clients per spreadsheet.
     sheets: BTreeMap<DocumentId, usize>,
 }
 
@@ -37,7 +38,7 @@ pub struct QuotaPermit {
 }
 
 impl Quotas {
-    /// Acquires a connection permit. `sheet` is the spreadsheet it displays in a browser.
+    /// Acquires a connection permit. For a web client, `sheet` is the spreadsheet being displayed.
     ///
     /// # Errors
     /// The user is over quota.

@@ -42,7 +42,7 @@ pub enum Pattern {
 /// The string is not a valid [`Pattern`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("expected a document id without wildcards, or a prefix such as project/*")]
-pub struct BadPattern;
+pub struct ParsePatternError;
 
 impl Pattern {
     /// Returns true if the pattern matches the document or one of its ancestors.
@@ -51,7 +51,8 @@ impl Pattern {
             Pattern::Id(id) => belongs_to(document, id),
             Pattern::Below(name) => {
                 let rest = document.as_str().strip_prefix(name.as_str());
-                // `project/*` does not match the document `project`, nor therefore its subdocuments.
+                // `project/*` does not match the document `project`, so it does not match that document's
+                // subdocuments either.
                 rest.and_then(|rest| rest.strip_prefix('/')).is_some_and(|rest| !rest.is_empty())
                     && !belongs_to(document, name)
             }
@@ -60,11 +61,11 @@ impl Pattern {
 }
 
 impl FromStr for Pattern {
-    type Err = BadPattern;
+    type Err = ParsePatternError;
 
-    fn from_str(text: &str) -> Result<Pattern, BadPattern> {
+    fn from_str(text: &str) -> Result<Pattern, ParsePatternError> {
         // Reject any other asterisk, because the user would expect it to be a wildcard.
-        let id = |name: &str| name.parse().ok().filter(|_| !name.contains('*')).ok_or(BadPattern);
+        let id = |name: &str| name.parse().ok().filter(|_| !name.contains('*')).ok_or(ParsePatternError);
         match text.strip_suffix("/*") {
             Some(name) => id(name).map(Pattern::Below),
             None => id(text).map(Pattern::Id),
@@ -131,7 +132,7 @@ mod tests {
     #[test]
     fn wildcard_is_only_allowed_after_final_slash() {
         for bad in ["", "*", "/*", "project*", "*/notes", "a/*/b", "a/*/*", "a{b/*"] {
-            assert_eq!(bad.parse::<Pattern>(), Err(BadPattern), "{bad}");
+            assert_eq!(bad.parse::<Pattern>(), Err(ParsePatternError), "{bad}");
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::auth::allowed_origins::{self, AllowedOrigins};
 use crate::auth::jwks::{JwksSettings, JwksSource};
 use crate::auth::keys::AUDIENCE;
 use crate::auth::sign_in::OidcSettings;
-use crate::runtime::bad_settings::BadSettings;
+use crate::runtime::bad_settings::SettingsError;
 
 /// Name of the secret file in the data directory.
 pub const SECRET_FILE: &str = "secret";
@@ -72,7 +72,7 @@ pub struct AuthSettings {
     pub secret_file: Option<PathBuf>,
     /// File containing an external token issuer's public key.
     pub public_key: Option<PathBuf>,
-    /// The keys published by such an issuer.
+    /// The key set (JWKS) published by an external token issuer.
     pub jwks: Option<JwksSettings>,
     /// The identity provider for members.
     pub oidc: Option<OidcSettings>,
@@ -86,14 +86,14 @@ impl AuthSettings {
     ///
     /// # Errors
     ///
-    /// [`BadSettings`] if an allowed origin, a host or the JWKS URL is malformed, or if tokens are required
+    /// [`SettingsError`] if an allowed origin, a host or the JWKS URL is malformed, or if tokens are required
     /// and there is neither a key nor a data directory.
     pub fn new(
         flags: AuthFlags,
         listen: SocketAddr,
         data: Option<&Path>,
-    ) -> Result<AuthSettings, BadSettings> {
-        let bad = |name, value: &str, why: String| BadSettings { name, value: value.to_owned(), why };
+    ) -> Result<AuthSettings, SettingsError> {
+        let bad = |name, value: &str, why: String| SettingsError { name, value: value.to_owned(), why };
         let (mut secret_file, public_key) =
             (flags.secret_file.map(PathBuf::from), flags.public_key.map(PathBuf::from));
         let jwks = match &flags.jwks {
@@ -166,7 +166,7 @@ impl AuthSettings {
 mod tests {
     use super::*;
 
-    fn settings(listen: &str, secret_file: Option<&str>) -> Result<AuthSettings, BadSettings> {
+    fn settings(listen: &str, secret_file: Option<&str>) -> Result<AuthSettings, SettingsError> {
         let flags = AuthFlags { secret_file: secret_file.map(str::to_owned), ..AuthFlags::default() };
         AuthSettings::new(flags, listen.parse().unwrap(), None)
     }

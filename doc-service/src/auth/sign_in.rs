@@ -12,7 +12,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{JWKS_BYTES_MAX, SESSION_DAYS};
 
 use super::authorizer::now_s;
-use super::claims::{BadToken, is_valid_user};
+use super::claims::{TokenValidationError, is_valid_user};
 use super::jwks::JwksSource;
 use super::members::{MemberCredential, MemberError, Team};
 use super::{AccessDenied, AccessRole, Auth, Claims};
@@ -52,8 +52,11 @@ impl Auth {
         invitation: &str,
         from: String,
     ) -> Result<(TeamMember, String), AccessDenied> {
-        let claims =
-            self.keys.as_ref().ok_or(BadToken::Used).and_then(|keys| keys.check(invitation, now_s()));
+        let claims = self
+            .keys
+            .as_ref()
+            .ok_or(TokenValidationError::Used)
+            .and_then(|keys| keys.check(invitation, now_s()));
         let exchange = |team: &mut Team| {
             let claims = claims.as_ref().map_err(|_| MemberError::Unknown)?;
             let account = team.account(claims.member().unwrap_or_default())?;
@@ -67,7 +70,7 @@ impl Auth {
             Ok(issued) => Ok(self.complete_sign_in(issued, from, "invitation").await),
             Err(MemberError::Cluster(error)) => Err(error.into()),
             Err(_) => {
-                let bad = claims.clone().err().unwrap_or(BadToken::Used);
+                let bad = claims.clone().err().unwrap_or(TokenValidationError::Used);
                 let claims = Claims { from, ..claims.unwrap_or_else(|_| Claims::unrestricted()) };
                 self.audit.record(&claims, AuditAction::SignInFailed, None, &bad).await;
                 Err(bad.into())

@@ -20,7 +20,7 @@ static PROVIDER: CryptoProvider = CryptoProvider {
 
 /// Installs this as the process-wide `jsonwebtoken` provider.
 pub(super) fn install() {
-    // On a second call, it is already installed.
+    // Ignore the error, which only means that the provider is already installed.
     let _ = PROVIDER.install_default();
 }
 

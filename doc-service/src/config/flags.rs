@@ -29,8 +29,8 @@ pub struct ServerFlags {
     /// Storage flags.
     #[command(flatten)]
     pub storage: StorageFlags,
-    /// Host name or IPv4 address at which other cluster machines reach this one. Lets them join. Default with
-    /// --join: the system host name
+    /// Host name or IPv4 address that other machines use to reach this one. Setting it allows them to join
+    /// the cluster. Default with --join: the system host name
     #[arg(long, env = "RUSTIDOCS_MACHINE", value_name = "NAME", requires = "data", value_parser = machine_name)]
     pub machine: Option<String>,
     /// Join a cluster with an invitation printed by `invite`. Use the environment variable to keep it out of
@@ -107,7 +107,7 @@ pub enum CliTask {
     Backup {
         /// The archive, such as backup.zip
         file: PathBuf,
-        /// The same as for the service.
+        /// The same storage flags that the service takes.
         #[command(flatten)]
         storage: StorageFlags,
     },
@@ -118,7 +118,7 @@ pub enum CliTask {
         /// Restore only this document
         #[arg(long, value_name = "ID")]
         document: Option<DocumentId>,
-        /// The same as for the service.
+        /// The same storage flags that the service takes.
         #[command(flatten)]
         storage: StorageFlags,
     },
@@ -144,7 +144,7 @@ pub enum AdminTask {
         /// Instead, remove another machine that has permanently failed
         #[arg(long, value_name = "NAME", value_parser = machine_name)]
         dead: Option<String>,
-        /// Promote its replicas even if no election is possible. Saved edits may be lost
+        /// Promote the failed machine's replicas even if no election is possible. Saved edits may be lost
         #[arg(long, requires = "dead")]
         force: bool,
     },
@@ -153,10 +153,10 @@ pub enum AdminTask {
         /// The service's public URL, such as `https://docs.example`
         #[arg(long)]
         url: Option<Url>,
-        /// The same as for the service.
+        /// The same listener flags that the service takes.
         #[command(flatten)]
         endpoint: EndpointFlags,
-        /// The same as for the service.
+        /// The same storage flags that the service takes.
         #[command(flatten)]
         storage: Box<StorageFlags>,
     },

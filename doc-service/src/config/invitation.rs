@@ -11,13 +11,13 @@ use ring::hmac;
 use rustidocs_runtime::client::Address;
 use shared::limits::TOKEN_SECRET_BYTES_MIN;
 
-/// Port of a machine's first node, unless taken. The conventional Redis Cluster port.
+/// Preferred port for a machine's first node. This is the conventional Redis Cluster port.
 pub const FIRST_PORT: u16 = 7_000;
 
 /// PKCS #8 prefix of an Ed25519 key (RFC 8410, section 7).
 const ED25519_HEAD: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
 
-/// A cluster's key and some of its machines. Secret, so it is never logged.
+/// A cluster's key and the addresses of some of its machines. An invitation is a secret and is never logged.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Invitation {
     /// The key.
@@ -26,7 +26,7 @@ pub struct Invitation {
     pub seeds: Vec<Address>,
 }
 
-/// PEM files with which nodes and services authenticate each other.
+/// PEM files that nodes and services use to authenticate each other.
 #[derive(Debug)]
 pub(crate) struct Certificates {
     pub(crate) authority: String,
@@ -35,13 +35,13 @@ pub(crate) struct Certificates {
 }
 
 impl Invitation {
-    /// The password of all nodes.
+    /// Returns the password shared by all nodes.
     pub fn password(&self) -> String {
         // Avoid a leading dash, which redis-cli would parse as an option.
         format!("p{}", URL_SAFE_NO_PAD.encode(self.derive("password")))
     }
 
-    /// An identifier known only to this cluster, which reveals nothing about the key.
+    /// Returns an identifier that is specific to this cluster and reveals nothing about the key.
     pub fn fingerprint(&self) -> String {
         self.derive("mark").as_ref().iter().take(16).map(|byte| format!("{byte:02x}")).collect()
     }
@@ -66,8 +66,8 @@ impl Invitation {
         Ok(Certificates { authority, certificate: certificate.pem(), key: key.serialize_pem() })
     }
 
-    /// The key may also sign tokens. A token's signing input has a dot and no space, so it never collides
-    /// with these.
+    /// The key may also be used to sign tokens. A token's signing input contains a dot and no spaces, so it
+    /// cannot collide with the inputs used for key derivation.
     fn derive(&self, purpose: &str) -> hmac::Tag {
         let key = hmac::Key::new(hmac::HMAC_SHA256, self.key.as_bytes());
         hmac::sign(&key, format!("rustidocs cluster {purpose}").as_bytes())
@@ -83,7 +83,7 @@ pub(crate) fn is_key(text: &str) -> bool {
 ///
 /// # Errors
 ///
-/// It is neither a host name nor an IPv4 address.
+/// The name is neither a host name nor an IPv4 address.
 pub fn machine_name(text: &str) -> Result<String, &'static str> {
     let is_name = text.bytes().all(|it| it.is_ascii_alphanumeric() || b"-.".contains(&it));
     if is_name && (1..=253).contains(&text.len()) && !text.starts_with('-') && text != "0.0.0.0" {
@@ -131,7 +131,7 @@ mod tests {
     const KEY: &str = "0123456789abcdef0123456789abcdef";
 
     #[test]
-    fn invitation_round_trips_and_partial_one_is_rejected() {
+    fn invitation_round_trips_and_rejects_incomplete_input() {
         let text = format!("{KEY}@one.example,10.0.0.2:7004");
         assert_eq!(text.parse::<Invitation>().unwrap().to_string(), text);
         for bad in [KEY.to_owned(), format!("{KEY}@"), text[1..].to_owned(), format!("{KEY}@a:b")] {
@@ -139,7 +139,8 @@ mod tests {
         }
     }
 
-    /// Machines of different versions must agree on these. The values are from `openssl dgst -hmac`.
+    /// Machines running different versions must derive the same values. The expected values were generated
+    /// with `openssl dgst -hmac`.
     #[test]
     fn key_derivation_is_stable() {
         let invitation: Invitation = format!("{KEY}@a").parse().unwrap();

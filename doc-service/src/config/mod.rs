@@ -1,5 +1,5 @@
-//! Service configuration: raw ([`ServerFlags`]), and parsed and validated ([`ServerSettings`]).
-//! [`invitation`] is the value of `--join`.
+//! Service configuration. [`ServerFlags`] holds the raw flags, and [`ServerSettings`] the parsed and
+//! validated settings. [`invitation`] handles the value of `--join`.
 
 mod flags;
 pub mod invitation;

@@ -4,14 +4,14 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use humantime::format_duration;
-use rustidocs_runtime::client::config::BadUrl;
+use rustidocs_runtime::client::config::ParseUrlError;
 use rustidocs_runtime::client::{ClientConfig, Encryption};
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::Duration;
 
 use super::invitation::Invitation;
 use super::{AuthSettings, EndpointFlags, ServerFlags, StorageFlags};
-use crate::runtime::bad_settings::BadSettings;
+use crate::runtime::bad_settings::SettingsError;
 use crate::store::history::store::StoreAddress;
 
 /// Service settings.
@@ -23,13 +23,13 @@ pub struct ServerSettings {
     pub tls: Option<CertificateFiles>,
     /// The data directory, if the service runs its own node.
     pub data: Option<PathBuf>,
-    /// Multi-machine settings for that directory.
+    /// Multi-machine settings for the data directory.
     pub machine: MachineSettings,
-    /// Storage for versions and the trash. Both are disabled without it.
+    /// The object store for versions and the trash. If `None`, both features are disabled.
     pub objects: Option<StoreAddress>,
     /// Cluster addresses and credentials. Empty if the service runs its own node.
     pub cluster: ClientConfig,
-    /// Delay from a change to its snapshot, 10 ms to 1 h.
+    /// Delay between a change and the next snapshot, from 10 ms to 1 h.
     pub save_every: Duration,
     /// How long a document stays open without clients or edits, 10 ms to 24 h.
     pub idle_after: Duration,
@@ -41,7 +41,8 @@ pub struct ServerSettings {
     pub auth: AuthSettings,
 }
 
-/// Flags that make a data directory part of a multi-machine cluster. They are persisted there.
+/// Flags that make a data directory part of a multi-machine cluster. They are persisted in the data
+/// directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MachineSettings {
     /// The name by which other machines reach this one.
@@ -65,7 +66,8 @@ pub const OBJECTS_FOLDER: &str = "objects";
 /// The subdirectory of the data directory where a machine persists its flags.
 pub const MACHINE_FOLDER: &str = "machine";
 
-/// Default cluster without `--data` or `--cluster`. `cargo xtask run` starts one there.
+/// The cluster address used when neither `--data` nor `--cluster` is given. `cargo xtask run` starts a
+/// cluster at this address.
 const CLUSTER: &str = "redis://127.0.0.1:7000";
 
 const SAVE_EVERY: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(3_600));
@@ -77,13 +79,13 @@ impl ServerSettings {
     /// # Errors
     ///
     /// A value is malformed or out of range, or two values conflict.
-    pub fn new(flags: ServerFlags) -> Result<ServerSettings, BadSettings> {
+    pub fn new(flags: ServerFlags) -> Result<ServerSettings, SettingsError> {
         let (listen, tls) = flags.endpoint.parse()?;
         let cluster = flags.storage.client()?;
         let StorageFlags { data, objects, .. } = flags.storage;
         let data = data.map(PathBuf::from);
         // Omit the invitation from the error: it may contain a key.
-        let bad = |why: &str| BadSettings { name: "--join", value: String::new(), why: why.to_owned() };
+        let bad = |why: &str| SettingsError { name: "--join", value: String::new(), why: why.to_owned() };
         let invitation = flags.join.map(|text| text.parse().map_err(bad)).transpose()?;
         let auth = AuthSettings::new(flags.auth, listen, data.as_deref())?;
         Ok(ServerSettings {
@@ -102,7 +104,7 @@ impl ServerSettings {
     }
 }
 
-/// A data directory's object store: either shared with other machines, or its own.
+/// Returns the object store for a data directory, which is either local or shared with other machines.
 fn store_of(data: &Path) -> StoreAddress {
     let shared = fs::read_to_string(data.join(MACHINE_FOLDER).join(OBJECTS_FOLDER)).ok();
     shared
@@ -115,9 +117,9 @@ impl EndpointFlags {
     ///
     /// # Errors
     ///
-    /// The address is malformed, or only one of certificate and key is given.
-    pub fn parse(self) -> Result<(SocketAddr, Option<CertificateFiles>), BadSettings> {
-        let bad = |name, value, why: &str| Err(BadSettings { name, value, why: why.to_owned() });
+    /// The address is malformed, or a certificate is given without a key or vice versa.
+    pub fn parse(self) -> Result<(SocketAddr, Option<CertificateFiles>), SettingsError> {
+        let bad = |name, value, why: &str| Err(SettingsError { name, value, why: why.to_owned() });
         let Ok(listen) = self.listen.parse() else {
             return bad("--listen", self.listen, "expected IP:PORT, such as 127.0.0.1:8080");
         };
@@ -137,8 +139,8 @@ impl StorageFlags {
     ///
     /// # Errors
     ///
-    /// An address is malformed, or two conflict.
-    pub fn client(&self) -> Result<ClientConfig, BadSettings> {
+    /// An address is malformed, or two addresses conflict.
+    pub fn client(&self) -> Result<ClientConfig, SettingsError> {
         let is_default = self.data.is_none() && self.cluster.is_empty();
         let mut client = if is_default { cluster(&[CLUSTER.to_owned()])? } else { cluster(&self.cluster)? };
         client.username = self.username.clone().or(client.username);
@@ -147,14 +149,15 @@ impl StorageFlags {
     }
 }
 
-/// Merges the URLs of one cluster's nodes into one configuration. The first username and password apply to
-/// all, so either every connection is encrypted or none is. TLS files only need to appear in one URL.
-fn cluster(urls: &[String]) -> Result<ClientConfig, BadSettings> {
+/// Merges the URLs of a cluster's nodes into one configuration. The first username and password are used for
+/// every node, so TLS must be enabled for either all connections or none. TLS files only need to appear in
+/// one URL.
+fn cluster(urls: &[String]) -> Result<ClientConfig, SettingsError> {
     let mut cluster: Option<ClientConfig> = None;
     for url in urls {
         // Omit the URL from the error: it may contain a password.
-        let bad = |why: String| BadSettings { name: "--cluster", value: String::new(), why };
-        let one: ClientConfig = url.parse().map_err(|error: BadUrl| bad(error.to_string()))?;
+        let bad = |why: String| SettingsError { name: "--cluster", value: String::new(), why };
+        let one: ClientConfig = url.parse().map_err(|error: ParseUrlError| bad(error.to_string()))?;
         match &mut cluster {
             None => cluster = Some(one),
             Some(cluster) => {
@@ -176,7 +179,7 @@ fn cluster(urls: &[String]) -> Result<ClientConfig, BadSettings> {
     Ok(cluster.unwrap_or_else(|| ClientConfig::new(Vec::new())))
 }
 
-fn parse_memory(text: &str) -> Result<usize, BadSettings> {
+fn parse_memory(text: &str) -> Result<usize, SettingsError> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let unit: Option<usize> = match unit.to_ascii_uppercase().as_str() {
         "M" | "MB" | "MIB" => Some(1 << 20),
@@ -184,7 +187,7 @@ fn parse_memory(text: &str) -> Result<usize, BadSettings> {
         _ => None,
     };
     let bytes = unit.and_then(|unit| unit.checked_mul(number.parse().ok()?));
-    bytes.filter(|bytes| (16..=1 << 20).contains(&(bytes >> 20))).ok_or_else(|| BadSettings {
+    bytes.filter(|bytes| (16..=1 << 20).contains(&(bytes >> 20))).ok_or_else(|| SettingsError {
         name: "--memory",
         value: text.to_owned(),
         why: "expected a size between 16M and 1024G".into(),
@@ -195,8 +198,8 @@ fn parse_duration(
     name: &'static str,
     text: &str,
     (least, most): (Duration, Duration),
-) -> Result<Duration, BadSettings> {
-    let bad = |why: &str| BadSettings { name, value: text.to_owned(), why: why.to_owned() };
+) -> Result<Duration, SettingsError> {
+    let bad = |why: &str| SettingsError { name, value: text.to_owned(), why: why.to_owned() };
     let time = humantime::parse_duration(text).map_err(|_| bad("expected a duration, such as 3s"))?;
     let bounds = || format!("must be between {} and {}", format_duration(least), format_duration(most));
     Some(time).filter(|time| (least..=most).contains(time)).ok_or_else(|| bad(&bounds()))
@@ -208,7 +211,7 @@ mod tests {
 
     use super::*;
 
-    fn settings(line: &str) -> Result<ServerSettings, BadSettings> {
+    fn settings(line: &str) -> Result<ServerSettings, SettingsError> {
         ServerSettings::new(
             ServerFlags::try_parse_from(["server"].into_iter().chain(line.split_whitespace())).unwrap(),
         )

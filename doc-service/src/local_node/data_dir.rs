@@ -12,7 +12,7 @@ use crate::config::{MACHINE_FOLDER, OBJECTS_FOLDER, SECRET_FILE};
 /// Temporary file used to probe for disk space.
 const PROBE: &str = "room.probe";
 
-/// Size of that file, in bytes. With less space, the node would fail again immediately.
+/// Size of the probe file, in bytes. With less free space than this, the node would fail again immediately.
 const PROBE_BYTES: usize = 1024 * 1024;
 
 /// Creates the directory if needed, and restricts our files in it to the owner. A directory with other files,

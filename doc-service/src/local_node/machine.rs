@@ -17,35 +17,35 @@ use crate::config::{MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, SECRET_FILE
 use crate::runtime::cluster_status;
 use crate::store::history::store::Store;
 
-/// Object store directory with an empty marker for each cluster that uses the store.
+/// The object store directory that contains an empty marker file for each cluster using the store.
 const MARKS: &str = "clusters";
 
 /// Node timeout, in milliseconds. Writes to a failed machine's slots block for about this long.
 const NODE_TIMEOUT_MS: u64 = 3_000;
 
-/// Polling interval for the first machine's marker.
+/// Polling interval while waiting for the first machine to write the cluster's marker file.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// A machine in a cluster.
 #[derive(Debug, Clone)]
 pub struct LocalMachine {
     data: PathBuf,
-    /// The name by which other machines reach it.
+    /// The name that other machines use to reach this machine.
     pub name: String,
     /// The port of its first node.
     pub port: u16,
-    /// The invitation it joined with.
+    /// The invitation that this machine used to join the cluster.
     pub invitation: Invitation,
     /// True if a new cluster's secret was generated during this startup, so no one has a link yet.
     pub has_new_secret: bool,
 }
 
 impl LocalMachine {
-    /// Loads a data directory's machine. Returns `None` if it is standalone.
+    /// Loads the machine configuration from a data directory. Returns `None` for a standalone directory.
     ///
     /// # Errors
     ///
-    /// Its files cannot be read.
+    /// The machine's configuration files cannot be read.
     pub fn load(data: &Path) -> Result<Option<LocalMachine>, LocalNodeError> {
         let folder = data.join(MACHINE_FOLDER);
         let Some(invitation) = read(&folder.join("invitation"))? else { return Ok(None) };
@@ -56,8 +56,8 @@ impl LocalMachine {
         Ok(Some(LocalMachine { data: data.to_owned(), name, port, invitation, has_new_secret: false }))
     }
 
-    /// Sets up a data directory as a machine, or applies the flags to an existing one. `port` is its first
-    /// node's port.
+    /// Configures a data directory for a multi-machine cluster, or applies the flags to an existing
+    /// configuration. `port` is the port of the machine's first node.
     pub(super) async fn prepare(
         data: &Path,
         flags: &MachineSettings,
@@ -95,7 +95,8 @@ impl LocalMachine {
                 );
             }
             (None, Some(new)) => new,
-            // The secret becomes the key, so this machine's links work on all the others.
+            // Use the signing secret as the cluster key, so that links issued by this machine work on all
+            // other machines.
             (None, None) => match secret.clone().map_or_else(new_secret, Ok).map_err(file_error(data))? {
                 key if is_key(&key) => Invitation { key, seeds: vec![Address::new(&name, port)] },
                 _ => {
@@ -122,7 +123,8 @@ impl LocalMachine {
         }
         replace(&machine.file("name"), &format!("{}\n", machine.name))?;
         replace(&machine.file(OBJECTS_FOLDER), &format!("{}\n", store.address))?;
-        // The invitation marks the directory as a machine, so write it last.
+        // Write the invitation last, because its presence marks the directory as part of a multi-machine
+        // cluster.
         replace(&machine.file("invitation"), &format!("{}\n", machine.invitation))?;
         Ok(machine)
     }
@@ -141,12 +143,13 @@ impl LocalMachine {
         Ok(())
     }
 
-    /// Checks that the object store is the cluster's. With its own store, a machine would show different
-    /// versions and trash from the rest. An unavailable store does not block editing.
+    /// Checks that this machine uses the same object store as the rest of the cluster. Otherwise, its
+    /// versions and trash would differ from those on other machines. An unavailable store does not block
+    /// editing.
     ///
     /// # Errors
     ///
-    /// The store lacks the cluster's marker.
+    /// The object store does not contain the cluster's marker file.
     pub async fn check_store(&self, store: &Store) -> Result<(), LocalNodeError> {
         let mark = self.invitation.fingerprint();
         if store.list(MARKS).await.is_ok_and(|marks| !marks.contains(&mark)) {
@@ -163,7 +166,8 @@ impl LocalMachine {
     async fn find_store(&self, store: &Store, is_first: bool) -> Result<(), LocalNodeError> {
         let mark = self.invitation.fingerprint();
         let put = async || store.put(&format!("{MARKS}/{mark}"), Bytes::new()).await;
-        // If all machines have the same invitation, they and their store may start in any order.
+        // If all machines are given the same invitation, the machines and the object store may start in any
+        // order.
         let seeds = &self.invitation.seeds;
         let may_be_early = seeds.len() > 1 && seeds.iter().any(|seed| seed.host() == self.name);
         loop {
@@ -255,7 +259,7 @@ impl LocalMachine {
         replace(&self.data.join(FOLDER).join(LEFT_FILE), "")
     }
 
-    /// Returns true if the invitation gives new machines this one's token signing secret.
+    /// Returns true if machines that join with the invitation will share this machine's token signing secret.
     pub fn shares_secret(&self) -> bool {
         read(&self.data.join(SECRET_FILE)).is_ok_and(|it| it.is_none_or(|it| it == self.invitation.key))
     }

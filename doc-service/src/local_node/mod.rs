@@ -55,7 +55,7 @@ pub enum LocalNodeError {
          --cluster"
     )]
     SeveralNodes(String),
-    /// The directory cannot be a machine in this cluster.
+    /// The data directory cannot be used to join this cluster.
     #[error("{0}")]
     Machine(String),
     /// The process exited during startup.
@@ -73,8 +73,8 @@ pub struct LocalNode {
 }
 
 impl LocalNode {
-    /// Starts a data directory's node, creating the directory if needed. Every data directory has a `store`,
-    /// and a machine verifies that this store belongs to its cluster.
+    /// Starts the node for a data directory, creating the directory if needed. Every data directory has a
+    /// `store`. In a multi-machine setup, this also verifies that the store belongs to the cluster.
     ///
     /// # Errors
     ///
@@ -128,8 +128,8 @@ impl LocalNode {
         Ok(Some(machine.map_or_else(|| settings.client(port), |machine| machine.client())))
     }
 
-    /// The client configuration for this node. Only this directory or its cluster has the password, so the
-    /// client never writes to another node that takes the port.
+    /// Returns the client configuration for this node. The password is unique to this data directory or its
+    /// cluster, so the client cannot accidentally write to an unrelated node on the same port.
     pub fn client(&self) -> ClientConfig {
         self.access.clone()
     }

@@ -1,5 +1,5 @@
-//! The node's port. The first start picks it and names the node's directory after it. Later starts read it
-//! from that name, so it stays stable for Redis clients.
+//! Selects the node's port. The port is chosen on first start and used as the name of the node's directory.
+//! Later starts read it from the directory name, so it stays stable for Redis clients.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -17,7 +17,7 @@ const PORTS: std::ops::RangeInclusive<u16> = FIRST_PORT..=7_099;
 /// Offset from the client port to the cluster bus port.
 const BUS_OFFSET: u16 = 10_000;
 
-/// Time allowed for a killed service's node to flush its log and exit.
+/// How long to wait for the previous node to flush its log and exit after its service was killed.
 const FREE_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Port polling interval.
@@ -48,7 +48,8 @@ pub(super) async fn in_use(folder: &Path, count: u16) -> Option<u16> {
     find_busy_port(previous_port(folder, count).ok()??, 1).await
 }
 
-/// The first node's port from an earlier start. There may be `count` consecutive nodes.
+/// Returns the port that the first node used in a previous run. The directory may contain `count` nodes on
+/// consecutive ports.
 pub(super) fn previous_port(folder: &Path, count: u16) -> Result<Option<u16>, LocalNodeError> {
     let ports = ports(folder)?;
     match ports.iter().min().zip(ports.iter().max()) {

@@ -51,7 +51,7 @@ impl NodeSettings {
     }
 }
 
-/// The password in a configuration file. The last one wins.
+/// Returns the password in a configuration file. If there are several, the last one is used.
 fn password(text: &str) -> Option<String> {
     let (mut bytes, mut words, mut password) = (Vec::new(), Vec::new(), None);
     for line in text.lines() {

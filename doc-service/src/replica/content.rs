@@ -5,7 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::text::{self, Delta, VisibleText};
 use rustidocs_document::{
-    ApplyOutcome, BadUpdate, Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, TextDocument,
+    ApplyOutcome, Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, TextDocument,
+    UpdateValidationError,
 };
 use rustidocs_runtime::rng;
 use rustidocs_sheet::SheetDocument;
@@ -16,10 +17,10 @@ use super::events::snapshot::Snapshot;
 use super::view::session::SheetSession;
 use crate::runtime::outbox::CloseReason;
 
-/// A document of either kind.
+/// A text document or a workbook.
 pub(super) enum ReplicaContent {
     Text(Box<TextDocument>),
-    /// A workbook with its evaluator and the browsers that show it.
+    /// A workbook with its evaluator and its connected web clients.
     Sheet(Box<SheetSession>),
 }
 
@@ -37,10 +38,10 @@ impl ReplicaContent {
         options: DocumentOptions,
         state: &[u8],
         computed: Arc<Notify>,
-    ) -> Result<ReplicaContent, BadUpdate> {
+    ) -> Result<ReplicaContent, UpdateValidationError> {
         if options.kind == DocumentKind::Text {
             let text = TextDocument::from_document(Document::load(options, READ_ONLY_CLIENT, state)?);
-            return Ok(ReplicaContent::Text(text.map_err(|_| BadUpdate::Engine)?.into()));
+            return Ok(ReplicaContent::Text(text.map_err(|_| UpdateValidationError::Engine)?.into()));
         }
         // Two replicas must never share a client id.
         let document = SheetDocument::load(rng::random_u64() & NUMBER_MAX, state)?;
@@ -85,7 +86,7 @@ impl ReplicaContent {
         Ok(MergeResult { new, delta })
     }
 
-    /// Captures the content for followers. For rich text this reads the whole document.
+    /// Takes a snapshot of the content for event subscribers. For rich text, this reads the whole document.
     pub(super) fn snapshot(&mut self) -> Result<Snapshot, CloseReason> {
         Ok(match self {
             ReplicaContent::Sheet(session) => Snapshot::Workbook(session.state(Default::default()).into()),

@@ -5,7 +5,7 @@
 //!
 //! - [`registry`]: finds or starts the replica of a document. `task`: the task that owns it.
 //! - `content`: its document. `room_connection`: its link to the room. `presence`: who has it open.
-//! - [`view`]: spreadsheets in browsers. [`calls`]: API reads and writes. [`events`]: change events.
+//! - [`view`]: spreadsheet views for web clients. [`calls`]: API reads and writes. [`events`]: change events.
 
 pub mod calls;
 mod content;
@@ -56,7 +56,7 @@ impl Replicas {
     ///
     /// # Errors
     ///
-    /// The [`Problem`] says why. Nothing was changed, unless its code is `unconfirmed`.
+    /// A [`Problem`] describing the failure. Nothing was changed, unless the error code is `unconfirmed`.
     pub async fn call(&self, id: &DocumentId, call: ApiCall) -> Result<CallResponse, Problem> {
         let answer = self.calls.push(&self.registry, id, call)?;
         answer.await.map_err(|_| Problem::unconfirmed("the request was interrupted"))?

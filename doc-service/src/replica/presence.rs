@@ -1,6 +1,6 @@
-//! A spreadsheet's collaborators: browsers on this service, plus desktop and other remote clients.
+//! A spreadsheet's collaborators: web clients on this service, plus desktop and other remote clients.
 //!
-//! Each browser has its own awareness state, so the desktop app shows web users like any other.
+//! Each web client has its own awareness state, so the desktop app shows web users like any other.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +15,8 @@ use shared::protocol::state_vector::ClientId;
 /// Awareness state of a user who has left.
 const GONE: &str = "null";
 
-/// Minimum interval between collaborator lists, in milliseconds: a base plus an amount per user. Every
-/// browser gets the full list, so the cost is quadratic.
+/// Minimum interval between collaborator list updates, in milliseconds: a fixed delay plus a per-user delay.
+/// The full list is sent to every web client, so the cost is quadratic.
 const LIST_EVERY_MS: u64 = 50;
 const LIST_EVERY_PER_PERSON_MS: u64 = 2;
 
@@ -27,7 +27,7 @@ pub(crate) struct UserPresence {
     pub(crate) cursor: Option<SheetCursor>,
 }
 
-/// The awareness state of one browser.
+/// The awareness state of one web client.
 #[derive(Debug)]
 struct LocalAwareness {
     clock: u64,
@@ -45,14 +45,14 @@ pub(crate) struct Collaborators {
     decoded: Vec<(ClientId, UserPresence)>,
     gone: Vec<(ClientId, u64)>,
     changed: bool,
-    /// The list shown in browsers: sorted by name, with a distinct color per user.
+    /// The list shown in web clients: sorted by name, with a distinct color per user.
     listed: Vec<(ClientId, UserPresence)>,
-    /// Earliest time for the next list.
+    /// Earliest time at which the collaborator list can be sent again.
     lists_at_ms: u64,
 }
 
 impl Collaborators {
-    /// Adds a browser. Returns its Yjs client id.
+    /// Adds a web client. Returns its Yjs client id.
     pub(crate) fn join(&mut self, person: Collaborator) -> ClientId {
         let client = rng::random_u64() & NUMBER_MAX;
         self.own.insert(
@@ -63,7 +63,7 @@ impl Collaborators {
         client
     }
 
-    /// Removes a browser.
+    /// Removes a web client.
     pub(crate) fn leave(&mut self, client: ClientId) {
         if let Some(own) = self.own.remove(&client) {
             self.gone.push((client, own.clock + 1));
@@ -71,7 +71,7 @@ impl Collaborators {
         }
     }
 
-    /// Updates a browser's state.
+    /// Updates a web client's state.
     pub(crate) fn update(&mut self, client: ClientId, change: impl FnOnce(&mut UserPresence)) {
         let Some(own) = self.own.get_mut(&client) else { return };
         let before = own.state.clone();
@@ -99,19 +99,19 @@ impl Collaborators {
         }
     }
 
-    /// Drops all remote users after a disconnect from the room. Local browsers must be announced again.
+    /// Drops all remote users after a disconnect from the room. Local web clients must be announced again.
     pub(crate) fn on_room_lost(&mut self) {
         self.elsewhere = Awareness::new();
         self.decode();
         self.reannounce();
     }
 
-    /// Announces all browsers again.
+    /// Announces all web clients again.
     pub(crate) fn reannounce(&mut self) {
         self.own.values_mut().for_each(|own| own.said_ms = None);
     }
 
-    /// Returns an awareness update for browsers whose state is new or due for renewal.
+    /// Returns an awareness update for web clients whose state is new or due for renewal.
     pub(crate) fn announcement(&mut self, now_ms: u64) -> Option<Vec<u8>> {
         if !self.elsewhere.expire(None, now_ms).is_empty() {
             self.decode();
@@ -136,7 +136,8 @@ impl Collaborators {
         (!reports.is_empty()).then(|| awareness::encode(&reports))
     }
 
-    /// Rebuilds the collaborator list if it has changed and is due. Returns true if it did.
+    /// Rebuilds the collaborator list if it has changed and the minimum interval has elapsed. Returns true if
+    /// the list was rebuilt.
     pub(crate) fn refresh_list(&mut self, now_ms: u64) -> bool {
         if !self.changed || now_ms < self.lists_at_ms {
             return false;
@@ -152,12 +153,12 @@ impl Collaborators {
         true
     }
 
-    /// Returns everyone in the list except one browser.
+    /// Returns all listed collaborators except the given web client.
     pub(crate) fn others(&self, client: ClientId) -> impl Iterator<Item = &UserPresence> {
         self.listed.iter().filter(move |(other, _)| *other != client).map(|(_, present)| present)
     }
 
-    /// Returns a listed browser's color.
+    /// Returns the color assigned to a web client in the collaborator list.
     pub(crate) fn color(&self, client: ClientId) -> Option<&str> {
         let (_, present) = self.listed.iter().find(|(listed, _)| *listed == client)?;
         Some(&present.person.color)

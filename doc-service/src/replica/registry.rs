@@ -17,9 +17,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::calls::Problem;
 use super::content::ReplicaContent;
 use super::events::EventFollower;
-use super::task::{self, Job, Reply, ToReplica};
-use super::view::browsers::FromBrowser;
-use super::view::request::{NumberedRequest, RequestError};
+use super::task::{self, Job, ReplicaActorMessage, Reply};
+use super::view::browsers::BrowserInput;
+use super::view::request::{RequestError, SequencedRequest};
 use super::view::session::SheetClientId;
 use super::view::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
@@ -31,7 +31,7 @@ use crate::store::export::WorkbookState;
 /// Timeout for a replica's reply, including load time.
 const REPLY_DEADLINE: Duration = Duration::from_secs(30);
 
-/// How long a replica stays open after a save, so that the next save finds its formulas calculated.
+/// How long a replica stays open after a save, so that the next save can reuse the calculated formula values.
 const KEPT_AFTER_SAVE: Duration = Duration::from_secs(60);
 
 /// The open replicas.
@@ -44,16 +44,16 @@ pub struct Registry {
 /// A handle to a replica's task. The replica stays open while a handle exists outside the registry.
 #[derive(Debug, Clone)]
 pub(crate) struct ReplicaHandle {
-    inbox: mpsc::Sender<ToReplica>,
+    inbox: mpsc::Sender<ReplicaActorMessage>,
     changes: watch::Receiver<()>,
 }
 
-/// One browser's connection to a spreadsheet.
+/// One web client's connection to a spreadsheet.
 #[derive(Debug)]
 pub struct Viewer {
     id: SheetClientId,
     replica: ReplicaHandle,
-    /// The messages for the browser.
+    /// The messages for the web client.
     pub view_outbox: ViewOutbox,
 }
 
@@ -68,7 +68,7 @@ impl Registry {
         registry
     }
 
-    /// Adds a browser to a spreadsheet.
+    /// Adds a web client to a spreadsheet.
     ///
     /// # Errors
     ///
@@ -91,24 +91,27 @@ impl Registry {
                 return Err(CloseReason::BadAddress("document not found".into()));
             }
         };
-        let join = |reply| ToReplica::Browser(FromBrowser::Join(permissions, author, reply));
+        let join = |reply| ReplicaActorMessage::Browser(BrowserInput::Join(permissions, author, reply));
         let (id, view_outbox) = replica.request(join).await?;
         Ok(Viewer { id, replica, view_outbox })
     }
 
-    /// Follows a document. The caller has checked permissions. Events resume after the one with the id
-    /// `after` if this service still has them, and otherwise start with the content.
+    /// Subscribes to a document's events. The caller must have checked permissions. The stream resumes after
+    /// the event with id `after` if the later events are still buffered, and otherwise starts with the full
+    /// content.
     ///
     /// # Errors
     ///
-    /// The document does not exist, cannot be loaded right now, or has too many followers.
+    /// The document does not exist, cannot be loaded right now, or has too many subscribers.
     pub async fn follow(
         self: &Arc<Self>,
         id: &DocumentId,
         after: Option<String>,
     ) -> Result<EventFollower, Problem> {
         let (follower, replica) = (EventFollower(Outbox::new()), self.open(id).await?);
-        replica.request(|reply| ToReplica::Job(Job::Follow(follower.0.clone(), after), reply)).await?;
+        replica
+            .request(|reply| ReplicaActorMessage::Job(Job::Follow(follower.0.clone(), after), reply))
+            .await?;
         Ok(follower)
     }
 
@@ -126,10 +129,10 @@ impl Registry {
     }
 
     async fn state_for_save(self: &Arc<Self>, id: &DocumentId) -> Option<(u64, WorkbookState)> {
-        // Saves do not require a replica, so leave capacity for browsers.
+        // Saves do not require a replica, so leave capacity for web clients.
         let replica =
             if self.replicas.len() < REPLICAS_MAX / 2 { self.open(id).await.ok()? } else { self.get(id)? };
-        let _ = replica.inbox.try_send(ToReplica::KeepOpen(KEPT_AFTER_SAVE));
+        let _ = replica.inbox.try_send(ReplicaActorMessage::KeepOpen(KEPT_AFTER_SAVE));
         let state = replica.inspect(|content| {
             Some((content.document().revision().ok()?, content.sheet()?.state(Default::default())))
         });
@@ -169,7 +172,7 @@ impl ReplicaHandle {
         self.changes.clone()
     }
 
-    /// Runs a function on the current content, blocking browsers until it returns.
+    /// Runs a function on the current content, blocking web clients until it returns.
     pub(super) async fn inspect<T: Send + 'static>(
         &self,
         read: impl FnOnce(&mut ReplicaContent) -> T + Send + 'static,
@@ -185,10 +188,13 @@ impl ReplicaHandle {
     }
 
     async fn run(&self, job: Job) -> Result<(), CloseReason> {
-        self.request(|reply| ToReplica::Job(job, reply)).await
+        self.request(|reply| ReplicaActorMessage::Job(job, reply)).await
     }
 
-    async fn request<T>(&self, message: impl FnOnce(Reply<T>) -> ToReplica) -> Result<T, CloseReason> {
+    async fn request<T>(
+        &self,
+        message: impl FnOnce(Reply<T>) -> ReplicaActorMessage,
+    ) -> Result<T, CloseReason> {
         let (reply, response) = oneshot::channel();
         let exchange = async {
             let _ = self.inbox.send(message(reply)).await;
@@ -200,30 +206,31 @@ impl ReplicaHandle {
 }
 
 impl Viewer {
-    /// Submits a browser's request and waits until it is handled. Returns the processing time. If the replica
-    /// has closed, the outbox has the reason.
-    pub async fn submit(&self, request: NumberedRequest) -> Duration {
+    /// Submits a web client's request and waits until it is handled. Returns the processing time. If the
+    /// replica has closed, the outbox has the reason.
+    pub async fn submit(&self, request: SequencedRequest) -> Duration {
         let (reply, took) = oneshot::channel();
-        self.send(FromBrowser::Request(self.id, Box::new(request), reply)).await;
+        self.send(BrowserInput::Request(self.id, Box::new(request), reply)).await;
         took.await.unwrap_or_default()
     }
 
-    /// Reports to the browser that its message was invalid.
+    /// Reports to the web client that its message was invalid.
     pub async fn reject(&self, error: RequestError) {
-        self.send(FromBrowser::Invalid(self.id, error)).await;
+        self.send(BrowserInput::Invalid(self.id, error)).await;
     }
 
-    /// Changes the browser's permissions.
+    /// Changes the web client's permissions.
     pub async fn set_permissions(&self, permissions: Permissions) {
-        self.send(FromBrowser::Allow(self.id, permissions)).await;
+        self.send(BrowserInput::Allow(self.id, permissions)).await;
     }
 
-    /// Leaves the spreadsheet. The last browser's permit is held for as long as the replica waits for it.
+    /// Leaves the spreadsheet. The last web client's permit is held for as long as the replica stays open
+    /// waiting for that client to reconnect.
     pub async fn leave(self, permit: QuotaPermit) {
-        self.send(FromBrowser::Leave(self.id, permit)).await;
+        self.send(BrowserInput::Leave(self.id, permit)).await;
     }
 
-    async fn send(&self, message: FromBrowser) {
-        let _ = self.replica.inbox.send(ToReplica::Browser(message)).await;
+    async fn send(&self, message: BrowserInput) {
+        let _ = self.replica.inbox.send(ReplicaActorMessage::Browser(message)).await;
     }
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use rustidocs_document::update::Update;
 use rustidocs_document::users::Author;
-use rustidocs_document::{BadUpdate, Document, validate};
+use rustidocs_document::{Document, UpdateValidationError, validate};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{PIECE_BYTES, SHEET_OUTGOING_MAX};
@@ -36,7 +36,8 @@ const REJOIN_PAUSE: Duration = Duration::from_secs(1);
 pub(super) enum Outgoing {
     /// An edit and its author. Counted by the room.
     Edit(Bytes, Author),
-    /// The edits that the room lacks. Unattributed, since they may have several authors.
+    /// A sync reply with the edits that the room is missing. It has no author, since the edits may come from
+    /// several users.
     Answer(Bytes),
     /// A query. Later messages wait for its reply.
     Question(RoomQuery),
@@ -48,7 +49,7 @@ pub(super) enum Outgoing {
 #[derive(Debug)]
 pub(super) struct RoomConnection {
     outbox: Outbox,
-    /// Counts pongs, so the room knows that the replica is alive.
+    /// Counts pongs, which the room uses to check that the replica is alive.
     received: Arc<AtomicU64>,
     to_room: mpsc::Sender<Outgoing>,
 }
@@ -61,13 +62,13 @@ pub(super) enum RoomEvent {
         update: Bytes,
         author: Bytes,
     },
-    /// The edits that the copy was missing when it joined.
+    /// The edits that the replica was missing when it joined.
     Missed(Bytes),
     /// The room requests the edits missing from this state vector.
     SyncRequest(StateVector),
     Awareness(Bytes),
     AwarenessQuery,
-    /// This many edits from this connection are saved.
+    /// The number of edits from this connection that have been saved.
     Saved(u64),
 }
 
@@ -80,12 +81,12 @@ pub(super) struct LoadedDocument<T> {
     pub(super) events: Vec<RoomEvent>,
 }
 
-/// One copy's share of the memory budget.
+/// The memory reserved for one in-memory copy of a document.
 pub(super) struct ReplicaMemory {
     reservation: Reservation,
-    /// Weight at the last measurement, in bytes.
+    /// Estimated memory usage at the last measurement, in bytes.
     measured: usize,
-    /// Upper bound on the weight that edits have added since, in bytes.
+    /// Upper bound on the memory added by edits since the last measurement, in bytes.
     added: usize,
 }
 
@@ -93,7 +94,7 @@ pub(super) struct ReplicaMemory {
 pub(super) async fn load<T: Send + 'static>(
     service: &Service,
     id: &DocumentId,
-    decode: impl FnOnce(&[u8]) -> Result<T, BadUpdate> + Send + 'static,
+    decode: impl FnOnce(&[u8]) -> Result<T, UpdateValidationError> + Send + 'static,
 ) -> Result<LoadedDocument<T>, CloseReason> {
     let connection = RoomConnection::join(service, id, StateVector::new()).await?;
     let late = |_| CloseReason::ClusterAway("timed out waiting for the document".into());
@@ -111,7 +112,7 @@ pub(super) async fn load<T: Send + 'static>(
     Ok(LoadedDocument { document, connection, memory, events })
 }
 
-/// Rejoins the room after a delay, for a copy that has the edits in `known`.
+/// Rejoins the room after a delay. `known` identifies the edits that the replica already has.
 pub(super) async fn rejoin(
     service: &Service,
     id: &DocumentId,
@@ -153,7 +154,7 @@ impl ReplicaMemory {
 }
 
 impl RoomConnection {
-    /// Joins the room and requests all edits that `known` lacks.
+    /// Joins the room and requests all edits not covered by `known`.
     async fn join(
         service: &Service,
         id: &DocumentId,
@@ -216,7 +217,7 @@ impl RoomConnection {
                     RoomEvent::Missed(state) => {
                         return Ok((state, others.into_iter().chain(events).collect()));
                     }
-                    // An empty copy has nothing that the room lacks.
+                    // The replica is still empty, so it has no edits to send to the room.
                     RoomEvent::SyncRequest(_) => {}
                     other => others.push(other),
                 }

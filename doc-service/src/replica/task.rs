@@ -1,4 +1,5 @@
-//! The task that owns one replica. It connects the document with its room, browsers, readers and followers.
+//! The task that owns one replica. It connects the document with its room, web clients, readers and
+//! subscribers.
 
 use std::collections::VecDeque;
 use std::future::pending;
@@ -22,17 +23,17 @@ use super::events::feed::Feed;
 use super::room_connection::{
     LoadedDocument, Outgoing, ReplicaMemory, RoomConnection, RoomEvent, load, rejoin,
 };
-use super::view::browsers::{BrowserScheduler, FromBrowser};
+use super::view::browsers::{BrowserInput, BrowserScheduler};
 use crate::room::RoomRequest;
 use crate::room::request::NOTHING;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
 use crate::store::memory;
 
-/// Interval for broadcasting selections and checking timeouts while browsers are active.
+/// Interval for broadcasting selections and checking timeouts while web clients are active.
 const TICK: Duration = Duration::from_millis(50);
 
-/// Tick interval when idle, and the period of inactivity after which it applies.
+/// Tick interval while idle, and the period of inactivity after which the task counts as idle.
 const QUIET_TICK: Duration = Duration::from_secs(1);
 const QUIET_AFTER: Duration = Duration::from_secs(5);
 
@@ -45,17 +46,18 @@ const BATCH_MESSAGES: usize = 32;
 pub(super) type Reply<T> = oneshot::Sender<Result<T, CloseReason>>;
 
 /// A message to the task.
-pub(super) enum ToReplica {
-    Browser(FromBrowser),
+pub(super) enum ReplicaActorMessage {
+    Browser(BrowserInput),
     Job(Job, Reply<()>),
     /// Keeps the replica open for this long, even if nobody holds a handle.
     KeepOpen(Duration),
 }
 
-/// Work that needs the current content. Unlike browsers, it waits while the replica is out of date.
+/// Work that requires up-to-date content. Unlike web client requests, jobs are deferred while the replica is
+/// out of date.
 pub(super) enum Job {
     Inspect(Box<dyn FnOnce(&mut ReplicaContent) + Send>),
-    /// Adds a follower, which last received the event with this id.
+    /// Adds an event subscriber, with the id of the last event that it received.
     Follow(Outbox, Option<String>),
     /// Applies a saved edit.
     Include(Bytes, Author),
@@ -66,7 +68,7 @@ pub(super) async fn run(
     service: &Arc<Service>,
     id: &DocumentId,
     options: DocumentOptions,
-    mut inbox: mpsc::Receiver<ToReplica>,
+    mut inbox: mpsc::Receiver<ReplicaActorMessage>,
     changed: watch::Sender<()>,
     retire: impl Fn() -> bool,
 ) {
@@ -94,8 +96,10 @@ pub(super) async fn run(
     inbox.close();
     while let Some(message) = inbox.recv().await {
         match message {
-            ToReplica::Browser(FromBrowser::Join(.., reply)) => _ = reply.send(Err(reason.clone())),
-            ToReplica::Job(_, reply) => _ = reply.send(Err(reason.clone())),
+            ReplicaActorMessage::Browser(BrowserInput::Join(.., reply)) => {
+                _ = reply.send(Err(reason.clone()))
+            }
+            ReplicaActorMessage::Job(_, reply) => _ = reply.send(Err(reason.clone())),
             _ => {}
         }
     }
@@ -128,8 +132,8 @@ struct Actor {
 enum Membership {
     Joined {
         connection: RoomConnection,
-        /// Number of edits before the first one on this connection. `None` until the room has been sent what
-        /// it was missing, which includes those edits.
+        /// Number of edits made before this connection's first edit. `None` until the sync reply, which
+        /// includes those earlier edits, has been sent to the room.
         before: Option<u64>,
     },
     Joining(JoinHandle<Result<RoomConnection, CloseReason>>),
@@ -142,9 +146,9 @@ enum Wake {
     FeedFailed(CloseReason),
     Computed,
     /// Inbox messages, plus any earlier room events, so that reads see those edits.
-    Messages(Vec<ToReplica>, Result<Vec<RoomEvent>, CloseReason>),
+    Messages(Vec<ReplicaActorMessage>, Result<Vec<RoomEvent>, CloseReason>),
     Tick,
-    /// A browser, the event feed or the room connection can accept more data.
+    /// A web client, the event feed or the room connection can accept more data.
     Ready,
 }
 
@@ -181,7 +185,7 @@ impl Actor {
         Ok((actor.into(), Wake::Room(events)))
     }
 
-    async fn next(&mut self, inbox: &mut mpsc::Receiver<ToReplica>) -> Wake {
+    async fn next(&mut self, inbox: &mut mpsc::Receiver<ReplicaActorMessage>) -> Wake {
         let is_active = self.active_at.elapsed() < QUIET_AFTER && self.is_needed_by_browsers();
         let (is_congested, mut messages) = (!self.outgoing.is_empty(), Vec::new());
         let room = async {
@@ -222,10 +226,13 @@ impl Actor {
         connection.receive().now_or_never().unwrap_or(Ok(Vec::new()))
     }
 
-    /// Returns the weight of the document if handling `wake` may read all of it, and otherwise 0.
+    /// Returns the document's estimated memory usage if handling `wake` may read the whole document, or 0
+    /// otherwise.
     fn weight_of(&self, wake: &Wake) -> usize {
         let reads_all = match wake {
-            Wake::Messages(messages, _) => messages.iter().any(|it| matches!(it, ToReplica::Job(..))),
+            Wake::Messages(messages, _) => {
+                messages.iter().any(|it| matches!(it, ReplicaActorMessage::Job(..)))
+            }
             Wake::Room(_) => self.feed.is_some() || !self.jobs.is_empty(),
             Wake::Tick => self.memory.is_outdated(),
             _ => false,
@@ -266,25 +273,25 @@ impl Actor {
         self.run_jobs()
     }
 
-    fn accept(&mut self, message: ToReplica) -> Result<(), CloseReason> {
+    fn accept(&mut self, message: ReplicaActorMessage) -> Result<(), CloseReason> {
         match message {
-            ToReplica::Browser(message) => {
+            ReplicaActorMessage::Browser(message) => {
                 if let Some(session) = self.content.sheet() {
                     self.browsers.receive(session, message);
                 }
                 self.run_requests()?;
             }
-            ToReplica::Job(_, reply) if self.jobs.len() >= PROGRAM_WAITING_MAX => {
+            ReplicaActorMessage::Job(_, reply) if self.jobs.len() >= PROGRAM_WAITING_MAX => {
                 let _ = reply.send(Err(CloseReason::Full("requests for this document")));
             }
-            ToReplica::Job(job, reply) => self.jobs.push_back((job, reply)),
-            ToReplica::KeepOpen(time) => self.open_until = Instant::now() + time,
+            ReplicaActorMessage::Job(job, reply) => self.jobs.push_back((job, reply)),
+            ReplicaActorMessage::KeepOpen(time) => self.open_until = Instant::now() + time,
         }
         Ok(())
     }
 
-    /// Runs the requests of browsers and queues their edits. While the room is unavailable, the edits exist
-    /// only in the replica.
+    /// Runs web client requests and queues the resulting edits. While the room is unavailable, the edits
+    /// exist only in the replica.
     fn run_requests(&mut self) -> Result<(), CloseReason> {
         while let Some(session) = self.content.sheet()
             && self.browsers.run_next(session)
@@ -302,7 +309,7 @@ impl Actor {
     }
 
     fn run_jobs(&mut self) -> Result<(), CloseReason> {
-        // An included edit can depend on edits that the room has yet to relay.
+        // An edit applied by `Job::Include` can depend on edits that the room has not relayed yet.
         while self.is_current
             && self.content.document().pending_updates().next().is_none()
             && let Some((job, reply)) = self.jobs.pop_front()
@@ -340,7 +347,7 @@ impl Actor {
             match (event, self.content.sheet()) {
                 (RoomEvent::Edit { update, author }, _) => edits.push((update, author)),
                 (RoomEvent::Missed(update), _) => edits.push((update, Bytes::new())),
-                // Only browsers edit a replica, and only they have an awareness state.
+                // Only web clients edit a replica, and only they have an awareness state.
                 (_, None) => {}
                 (RoomEvent::SyncRequest(known), _) => {
                     self.apply_by_author(&std::mem::take(&mut edits))?;
@@ -398,13 +405,13 @@ impl Actor {
         self.outgoing.push_back(Outgoing::Answer(missing.into()));
         if let Membership::Joined { before: before @ None, .. } = &mut self.membership {
             *before = Some(session.edit_count());
-            // Once this empty edit is saved, so is everything in the answer.
+            // Once this empty edit is saved, all edits in the sync reply are saved too.
             session.count_edit();
             self.outgoing.push_back(Outgoing::Edit(Bytes::from_static(NOTHING), Author::default()));
         }
     }
 
-    /// Handles a disconnect from the room. Only browsers have state worth keeping: edits and undo stacks.
+    /// Handles a disconnect from the room. Only web clients have state worth keeping: edits and undo stacks.
     fn rejoin(&mut self, reason: CloseReason) -> Result<(), CloseReason> {
         match reason {
             _ if !self.is_needed_by_browsers() => return Err(reason),

@@ -1,5 +1,5 @@
-//! An open document's task: listens on the channel, accepts requests, and executes the effects of the room's
-//! state machine.
+//! The task for an open document. It listens on the channel, accepts requests, and performs the actions
+//! requested by the room's state machine.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -25,8 +25,8 @@ use crate::auth::quota::QuotaPermit;
 use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::CatalogError;
 
-/// A room closes after this long without its channel, because its clients cannot see each other's edits.
-/// Edits wait just as long for the cluster
+/// A room closes after being disconnected from its channel for this long, because its clients no longer
+/// receive each other's edits. Publishing an edit has the same timeout
 /// ([`ClientConfig::call_deadline`](rustidocs_runtime::client::ClientConfig)), so both cases fail the same
 /// way.
 const CHANNEL_LOST_MAX: Duration = Duration::from_secs(15);
@@ -45,7 +45,8 @@ const RELAY_PAUSE_PER_CLIENT: Duration = Duration::from_micros(50);
 /// Shorter delays are skipped: timers have millisecond resolution and would slow down small documents.
 const RELAY_PAUSE_MIN: Duration = Duration::from_millis(1);
 
-/// Maximum delay after relaying edits. Too short to notice in remote typing.
+/// Maximum delay after relaying edits. It is short enough that users do not notice any lag in their
+/// collaborators' typing.
 const RELAY_PAUSE_MAX: Duration = Duration::from_millis(15);
 
 pub(super) struct Actor {
@@ -64,7 +65,7 @@ pub(super) struct Actor {
     /// Earliest time of the next relay.
     relay_after: Instant,
     used_at: Instant,
-    /// The last client's permit, held until another joins.
+    /// The permit of the last client to leave, held until another client joins.
     last_permit: Option<QuotaPermit>,
     /// Earliest time to reload after an overflow. The missing updates may still be in flight.
     reload_after: Instant,
@@ -78,7 +79,7 @@ pub(super) struct Actor {
 pub(super) enum RoomExit {
     /// The document is saved and has no clients. A client that joins concurrently reopens it.
     Idle,
-    /// The clients get this close reason.
+    /// The room closes and sends this reason to its clients.
     Closed(CloseReason),
 }
 
@@ -147,7 +148,7 @@ impl Actor {
         let mut timer = pin!(sleep(Duration::ZERO));
         let mut tick_at = None;
         loop {
-            // The timer only ever moves earlier. An early tick is a no-op.
+            // The timer is only ever rescheduled to an earlier time. A tick that fires too early is a no-op.
             if let Some(due) = self.next_tick().filter(|due| tick_at.is_none_or(|at| *due < at)) {
                 timer.as_mut().reset(due);
                 tick_at = Some(due);
@@ -155,8 +156,8 @@ impl Actor {
             let may_ask = self.publications.has_capacity();
             let wake = tokio::select! {
                 biased;
-                // Poll the save before the channel. It has few requests, and a flood of edits would starve
-                // anything after the channel.
+                // Poll the save job before the channel. The job makes few requests, whereas a flood of edits
+                // would starve any branch polled after the channel.
                 wake = self.saving.next() => Wake::Save(wake),
                 () = &mut timer, if tick_at.is_some() => {
                     tick_at = None;
@@ -213,7 +214,7 @@ impl Actor {
         Ok(())
     }
 
-    /// Resumes senders of large edits once all clients have read enough.
+    /// Resumes the senders of large edits once all clients have sufficiently drained their outboxes.
     fn pace(&mut self, now: Instant) {
         if self.paced.is_empty() {
             return;
@@ -267,7 +268,8 @@ impl Actor {
             if payloads.iter().any(is_edit) {
                 self.load().await?;
             }
-            // A step 1 announces a state with edits that are not in the log. The next save merges it.
+            // A sync step 1 on the channel signals that the stored state contains edits that are not in the
+            // log. The next save merges that state.
             if payloads.iter().any(|payload| matches!(Message::decode(payload), Ok(Message::SyncStep1(_)))) {
                 self.saving.ticker.mark_dirty(now);
             }
@@ -365,7 +367,7 @@ impl Actor {
         self.start_save(is_closing, now).await
     }
 
-    /// Executes the effects, and any that they trigger.
+    /// Performs the actions requested by the state machine, and any follow-up actions that they trigger.
     async fn perform(&mut self, mut out: Effects, now: Instant) -> Result<(), RoomExit> {
         loop {
             out.publish.drain(..).for_each(|edit| self.publications.publish(edit));

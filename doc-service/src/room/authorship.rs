@@ -26,7 +26,7 @@ struct User {
 }
 
 impl Authorship {
-    /// Starts with the token's author.
+    /// Uses the author from the token as the initial value.
     pub fn new(author: Author) -> Authorship {
         Authorship { is_named: author.name.is_some(), encoded: author.encode().into(), author }
     }
@@ -36,7 +36,7 @@ impl Authorship {
         self.encoded.clone()
     }
 
-    /// Takes the name from the client's own awareness update, unless its token has one.
+    /// Takes the author name from the client's own awareness update, unless the token specifies a name.
     pub fn update_from_awareness(&mut self, update: &[u8]) {
         if !self.is_named
             && let Ok([report]) = awareness::decode(update).as_deref()
@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn client_chooses_name_only_if_token_has_none() {
+    fn token_name_overrides_client_provided_name() {
         let state = r#"{"user":{"id":"boss","name":"Boss"}}"#;
         for (name, wanted) in [(None, "Boss"), (Some("Ben".to_owned()), "Ben")] {
             let mut authorship = Authorship::new(Author { name, ..Author::default() });

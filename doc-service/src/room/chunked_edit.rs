@@ -5,7 +5,7 @@ use std::iter::Peekable;
 
 use bytes::Bytes;
 use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
-use rustidocs_document::{BadUpdate, validate};
+use rustidocs_document::{UpdateValidationError, validate};
 use shared::limits::{MESSAGE_BYTES_MAX, PIECE_BYTES};
 
 use crate::room::{RoomRequest, ValidatedEdit};
@@ -15,7 +15,7 @@ use crate::runtime::outbox::CloseReason;
 #[derive(Debug)]
 pub struct ChunkedEdit {
     pieces: Peekable<UpdateChunks>,
-    /// Weight of the remaining chunks, in bytes.
+    /// Estimated memory usage of the remaining chunks, in bytes.
     weight_left: usize,
     is_answer: bool,
 }
@@ -30,7 +30,9 @@ impl ChunkedEdit {
         let weight_left = weight(&update, is_answer);
         let pieces =
             UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES).map_err(|bad| match bad {
-                BadUpdate::TooLong(_) => CloseReason::TooBig("a value in the message", MESSAGE_BYTES_MAX),
+                UpdateValidationError::TooLong(_) => {
+                    CloseReason::TooBig("a value in the message", MESSAGE_BYTES_MAX)
+                }
                 bad => CloseReason::Refused(bad.to_string()),
             })?;
         Ok(ChunkedEdit { pieces: pieces.peekable(), weight_left, is_answer })
@@ -51,8 +53,8 @@ impl Iterator for ChunkedEdit {
     }
 }
 
-/// Returns an upper bound on what an update adds to a document. A sync reply repeats all existing deletions,
-/// so they do not count.
+/// Returns an upper bound on the memory that an update adds to a document. Deletions in a sync reply are
+/// excluded, because the reply repeats all existing deletions.
 fn weight(update: &[u8], is_answer: bool) -> usize {
     let weight = Update::measure(update).map(|(weight, _)| weight).unwrap_or_default();
     weight.growth() - if is_answer { weight.splits_by_deletions } else { 0 }

@@ -1,7 +1,7 @@
-//! Replies to sync step 1 from read-only clients.
+//! Handles the replies that read-only clients send to sync step 1.
 //!
-//! A Yjs client replies with the edits that the room lacks, plus every deletion it knows. A reader's reply
-//! thus usually has deletions but nothing new.
+//! A Yjs client replies with the edits that the room is missing, plus its entire delete set. A read-only
+//! client's reply therefore usually contains deletions but no new changes.
 
 use rustidocs_document::Document;
 use rustidocs_document::update::{DeleteRange, Update, UpdateLimits};

@@ -33,7 +33,7 @@ pub struct UnsavedEdit {
     publication: PublicationNumber,
     /// The client that sent it.
     pub author: ParticipantId,
-    /// State vector of the edits that are saved with it.
+    /// State vector of the edits that count as saved once this edit is saved.
     pub saves: StateVector,
     /// Number of edits that its author had sent, including this one.
     pub edits: u64,
@@ -76,7 +76,8 @@ impl InFlightEdits {
         known.iter().map(relayed).collect()
     }
 
-    /// Clears all unseen edits. The document was reloaded and relayed, so their echoes need no relay.
+    /// Clears the edits that are waiting for an echo. The reloaded document has already been sent to clients,
+    /// so the echoes do not need to be relayed.
     pub fn clear_unseen(&mut self) {
         self.unseen.clear();
     }

@@ -45,7 +45,7 @@ fn reject(message: RoomMessage, end: &RoomExit) {
         (RoomMessage::Stop(done), _) => {
             let _ = done.send(());
         }
-        // The sender sees its reply channel dropped, and retries with a new room.
+        // Dropping the reply channel makes the sender retry with a new room.
         _ => {}
     }
 }

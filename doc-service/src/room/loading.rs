@@ -1,6 +1,7 @@
 //! Reads from the cluster: the whole document on open or after corruption, or the log after missed messages.
 //!
-//! A document with an empty log is loaded lazily. Clients that only open it get the stored state.
+//! A document with an empty log is loaded lazily. Clients that only open the document are served the stored
+//! state directly.
 
 use std::sync::Arc;
 
@@ -38,7 +39,8 @@ impl Actor {
         let (size, weight, now) = (size.map_err(RoomExit::Closed)?, weighed.weight(), Instant::now());
         let mut saving = SaveCoordinator::new(&context, covers);
         if weighed.log.bytes > 0 {
-            // The log may have updates that are in no snapshot, and the service that wrote them may be gone.
+            // The log may contain updates that are not in any snapshot yet, and the service that wrote them
+            // may no longer be running.
             saving.ticker.mark_dirty(now);
         }
         let metrics = context.metrics.clone();
@@ -82,11 +84,11 @@ impl Actor {
         Ok(out)
     }
 
-    /// Rebuilds the document from state and log. This drops an update that corrupted it, or adds updates that
-    /// overflowed.
+    /// Rebuilds the document from the state and the log, either to discard an update that corrupted it or to
+    /// recover updates that were dropped in an overflow.
     ///
-    /// An intact document is merged first and preserved. Its clients have the same content, and if two
-    /// different edits share an id, the first wins.
+    /// If the in-memory document is intact, it is merged first so that its content is preserved. The clients
+    /// have that same content, and when two different edits share an id, the one merged first wins.
     pub(super) async fn reload(&mut self) -> Result<Effects, RoomExit> {
         self.context.metrics.rebuilt_total.inc();
         let mut content =

@@ -21,7 +21,7 @@ pub enum RoomMessage {
         /// The client's id in the room, or why it cannot join.
         reply: oneshot::Sender<Result<ParticipantId, CloseReason>>,
     },
-    /// A client has left. The last one hands over its permit.
+    /// A client has left. If it was the last client, the room keeps its permit.
     Leave(ParticipantId, Option<QuotaPermit>),
     /// A client request.
     Request(ParticipantId, RoomRequest),
@@ -29,7 +29,8 @@ pub enum RoomMessage {
     Ask(ParticipantId, RoomQuery, oneshot::Sender<Duration>),
     /// Read the current document.
     Read(oneshot::Sender<EncodedDocument>),
-    /// Keep the document open for a non-WebSocket user. The reply is its WebSocket client count.
+    /// Keep the document open for a user who is not connected by WebSocket. The reply is the document's
+    /// number of WebSocket clients.
     Hold(oneshot::Sender<usize>),
     /// Requests the document's revision, which is `None` if it is corrupt.
     Revision(oneshot::Sender<Option<u64>>),
@@ -40,7 +41,7 @@ pub enum RoomMessage {
     SnapshotDiffers,
     /// The document was deleted: close it without saving.
     Deleted,
-    /// The document was created with different options from the room's: close it.
+    /// Close the room, because the document was created with options that differ from those the room uses.
     Reload,
     /// The service is stopping: save, close, and reply.
     Stop(oneshot::Sender<()>),

@@ -2,13 +2,14 @@
 //!
 //! # Layout
 //!
-//! - [`state`]: a room's state machine: events in, effects out. It has no socket or task.
+//! - [`state`]: a room's state machine, which turns events into actions. It has no socket or task.
 //! - [`participants`]: its clients. [`presence`]: their awareness states, and who can send them. `echo`:
 //!   replies from read-only clients. [`in_flight`]: published edits not yet seen or saved.
 //! - [`registry`]: all open rooms. [`save`]: writes snapshots and loads documents.
 //! - [`chunked_edit`]: splits a large edit into small ones.
 //! - [`authorship`]: the author of a client's edits.
-//! - [`request`]: client requests. `queries`: the slow ones. [`message`]: all messages to a room.
+//! - [`request`]: client requests. `queries`: slow, whole-document requests. [`message`]: all messages to a
+//!   room.
 //! - [`lifecycle`]: opens and closes a document. [`actor`]: the task that drives the state machine.
 //! - [`loading`]: reads from the cluster. [`publications`]: writes to it.
 //! - [`save_coordinator`]: starts saves and handles their results. [`size`]: document size and its limit.
@@ -76,7 +77,7 @@ pub struct Context {
     pub memory: Arc<MemoryBudget>,
     /// Service metrics.
     pub metrics: Arc<Metrics>,
-    /// This service's name as a save lease holder.
+    /// The name that this service uses when it holds a save lease.
     pub holder: String,
     /// Delay between a change and its snapshot.
     pub save_every: Duration,

@@ -10,8 +10,8 @@ use shared::protocol::{Message, StateVector};
 use super::authorship::Authorship;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox};
 
-/// Interval for requesting the edits that a client's edits depend on. They may have arrived another way by
-/// then.
+/// Interval between requests for the missing dependencies of a client's edits. The dependencies may arrive
+/// from another source in the meantime.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 
 /// Liveness check timeout when another connection claims a client's identity.
@@ -25,21 +25,23 @@ pub struct ParticipantId(pub u64);
 #[derive(Debug)]
 pub struct Participant {
     outbox: Outbox,
-    /// The author of its edits.
+    /// The author of the client's edits.
     pub authorship: Authorship,
-    /// True if it requested *saved* messages (`?saved=1`).
+    /// True if the client requested *saved* messages (`?saved=1`).
     pub wants_saved: bool,
-    /// State vector of its saved edits.
+    /// State vector of the client's saved edits.
     pub saved: StateVector,
-    /// Number of edits it has sent, by its own count: sync updates, excluding its reply to step 1.
+    /// Number of edits that the client has sent, counted the same way as on the client: all sync updates
+    /// except the reply to sync step 1.
     pub sent_edits: u64,
-    /// Number of its saved edits.
+    /// Number of the client's edits that have been saved.
     pub saved_edits: u64,
-    /// Set if it sent an edit that depends on an unknown one.
-    pub gap: Option<Gap>,
-    /// Remaining weight of a partially sent paste, in bytes.
+    /// Set if the client sent an edit with a missing dependency.
+    pub gap: Option<ClockGap>,
+    /// Estimated memory usage of the remainder of a partially sent paste, in bytes.
     pub weight_behind: usize,
-    /// True if it was notified that it is read-only, after a sync reply with an edit.
+    /// True if the client sent an edit in a sync reply and has already been notified that it has read-only
+    /// access.
     pub is_told: bool,
     alive_check: Option<LivenessCheck>,
 }
@@ -48,7 +50,7 @@ pub struct Participant {
 #[derive(Debug)]
 struct LivenessCheck {
     since: Instant,
-    /// Number of bytes received from it at that time.
+    /// Number of bytes received from the client when the ping was sent.
     received: u64,
     claim: Claim,
 }
@@ -56,17 +58,17 @@ struct LivenessCheck {
 /// An awareness update that a connection sent for another connection's client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
-    /// The connection that sent it.
+    /// The connection that sent the update.
     pub by: ParticipantId,
     /// The awareness update.
     pub update: Bytes,
 }
 
-/// A gap in a client's edits: one depends on an unknown edit, so the room does not apply it. The client's
-/// next reply to step 1 resends it along with the missing ones.
+/// A gap in a client's edits: an edit has a missing dependency, so the room does not apply it. The client
+/// resends the edit along with its dependencies in its next reply to sync step 1.
 #[derive(Debug, Clone)]
-pub struct Gap {
-    /// Number of edits sent before the gap. No more can be reported as saved until it is closed.
+pub struct ClockGap {
+    /// Number of edits sent before the gap. Later edits cannot be reported as saved until the gap is closed.
     pub edits_before: u64,
     /// State vector of the unapplied edits. Only a reply containing all of them closes the gap.
     pub untaken: StateVector,
@@ -75,7 +77,7 @@ pub struct Gap {
 }
 
 impl Participant {
-    /// Returns the number of its edits that were applied before any gap.
+    /// Returns the number of the client's edits that were applied, up to the gap if there is one.
     pub fn applied_edits(&self) -> u64 {
         self.gap.as_ref().map_or(self.sent_edits, |gap| gap.edits_before)
     }
@@ -121,16 +123,16 @@ impl Participants {
         self.members.get_mut(&id)
     }
 
-    /// Returns the remaining weight of all other clients' pastes, in bytes.
+    /// Returns the estimated memory usage of the chunks remaining in all other clients' pastes, in bytes.
     pub fn others_pending_weight(&self, id: ParticipantId) -> usize {
         self.members.iter().filter(|(other, _)| **other != id).map(|(_, other)| other.weight_behind).sum()
     }
 
-    /// Returns the clients whose gap is due for another request, and records the attempt.
+    /// Returns the clients whose missing edits should be requested again, and records the attempt.
     pub fn take_due_gap_retries(&mut self, now: Instant) -> Vec<ParticipantId> {
         let mut asked = Vec::new();
         for (id, participant) in &mut self.members {
-            let due = |gap: &&mut Gap| now.saturating_duration_since(gap.asked_at) >= ASK_EVERY;
+            let due = |gap: &&mut ClockGap| now.saturating_duration_since(gap.asked_at) >= ASK_EVERY;
             if let Some(gap) = participant.gap.as_mut().filter(due) {
                 gap.asked_at = now;
                 asked.push(*id);
@@ -139,7 +141,7 @@ impl Participants {
         asked
     }
 
-    /// Pings a client because of this claim.
+    /// Pings a client to check that it is alive, because another connection has claimed its identity.
     pub fn check_alive(&mut self, id: ParticipantId, claim: Claim, now: Instant) {
         let Some(participant) = self.members.get_mut(&id) else { return };
         match &mut participant.alive_check {
@@ -153,7 +155,8 @@ impl Participants {
         }
     }
 
-    /// Returns the clients that did not respond in time, with the claims against them.
+    /// Returns the clients that did not respond in time, each with the [`Claim`] that triggered its liveness
+    /// check.
     pub fn take_unresponsive(&mut self, now: Instant) -> Vec<(ParticipantId, Claim)> {
         let mut silent = Vec::new();
         for (id, participant) in &mut self.members {

@@ -1,4 +1,4 @@
-//! A document's awareness, and which connection can send states for which Yjs client.
+//! Tracks a document's awareness states, and which connection is allowed to send states for each Yjs client.
 //!
 //! # Ownership of client ids
 //!
@@ -16,10 +16,11 @@
 //! its state. If it has already sent a newer state, that has the same clock, and it ignores the room's reply
 //! as stale.
 //!
-//! After a network change, a client reconnects while its old connection still appears alive. The new
-//! connection's first update then has a single client's state, owned by another connection. The room
-//! [checks](AwarenessOutcome::check_alive) whether that connection is alive, but only once, because a client
-//! with no state of its own that merely echoes starts the same way.
+//! After a network change, a client reconnects while its old connection still appears to be alive. The first
+//! update on the new connection then contains the state of a single client whose id is owned by another
+//! connection. The room [checks](AwarenessOutcome::check_alive) whether the owning connection is alive. It
+//! only checks once, because a client that has no state of its own and merely echoes other states sends the
+//! same kind of first update.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,8 +46,9 @@ pub struct RoomPresence {
     awareness: Awareness,
     /// The connection that owns each Yjs client id.
     owners: BTreeMap<ClientId, Owner>,
-    /// The client that each connection first announced on its own. For a well-behaved connection with a
-    /// state, this is its own client. `None` once it has used its one liveness check.
+    /// For each connection, the first client id that it announced in a single-client update. For a
+    /// well-behaved connection with an awareness state, this is its own id. `None` once the connection has
+    /// triggered the one liveness check that it is allowed.
     first_named: BTreeMap<ParticipantId, Option<ClientId>>,
     /// Internal participants that announce multiple users.
     speak_for_many: BTreeSet<ParticipantId>,
@@ -55,7 +57,7 @@ pub struct RoomPresence {
 #[derive(Debug)]
 struct Owner {
     connection: ParticipantId,
-    /// The last clock it sent, which the channel may not have echoed yet.
+    /// The last clock that the owner sent, which the channel may not have echoed yet.
     clock: u64,
 }
 
@@ -73,9 +75,10 @@ pub struct AwarenessOutcome {
 /// Decision about one client's state in an awareness update.
 enum Decision {
     Published,
-    /// Published, and echoed with the next clock, because peers may already know the current one.
+    /// The state is published and echoed with the next clock value, because peers may have already received
+    /// the current value.
     Raised,
-    /// The client left with this clock, but the sender believes it is still present.
+    /// The client left at this clock value, but the sender still reports it as present.
     Gone(u64),
     /// Another connection owns the client id.
     CheckOwner(ParticipantId),
@@ -212,7 +215,8 @@ impl RoomPresence {
             return Decision::Dropped;
         }
         if is_here {
-            // An update with an old clock is an echo, and its sender must not get the client id.
+            // An update with an old clock is an echo, so its sender must not become the owner of the client
+            // id.
             let checks = claims && report.clock <= known + CLOCK_LEAP_MAX;
             return if checks {
                 Decision::CheckElsewhere(known.max(report.clock))
@@ -220,7 +224,7 @@ impl RoomPresence {
                 Decision::Dropped
             };
         }
-        // The client had left. Either it is back, or the sender is unaware that it left.
+        // The client had left. Either it has reconnected, or the sender has not been notified that it left.
         if !(is_news || claims && report.clock == known) {
             return Decision::Gone(known);
         }

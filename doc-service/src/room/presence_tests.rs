@@ -19,7 +19,7 @@ fn published(presence: &mut RoomPresence, from: ParticipantId, update: &Bytes) -
     publish
 }
 
-/// Creates a room in which Ana's connection has announced Yjs client 5, and Mallory's client 6.
+/// Creates a room in which Ana's connection has announced Yjs client 5 and Mallory's has announced client 6.
 fn with_ana() -> RoomPresence {
     let mut presence = RoomPresence::default();
     for (from, update) in [(ANA, awareness_update(5, 1, "{}")), (MALLORY, awareness_update(6, 1, "{}"))] {
@@ -65,7 +65,7 @@ fn new_and_returning_clients_get_a_fresh_clock() {
     let moved = awareness_update(5, 1, "{}");
     assert_eq!(published(&mut presence, ANA, &moved), Some(moved));
     assert_eq!(presence.leave(ANA, 1), Some(awareness_update(5, 1, "null")));
-    // It reconnects with its old clock.
+    // The client reconnects with its old clock.
     assert_eq!(
         presence.announce(ANA_AGAIN, &awareness_update(5, 1, "{}")).answer,
         Some(awareness_update(5, 2, "{}"))

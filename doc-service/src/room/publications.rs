@@ -33,10 +33,10 @@ pub(super) struct Publications {
     edits: FuturesUnordered<BoxFuture<'static, Result<LogId, ClientError>>>,
     edit_bytes: Arc<AtomicUsize>,
     presence: FuturesUnordered<BoxFuture<'static, ()>>,
-    /// Only the first one runs. Concurrent calls can be reordered, and these messages have no clock to order
-    /// them by.
+    /// Stateless messages are published one at a time, because concurrent calls can be reordered and these
+    /// messages have no clock to restore their order.
     stateless: VecDeque<BoxFuture<'static, ()>>,
-    /// Bytes of the awareness and stateless messages.
+    /// Total size of the pending awareness and stateless messages, in bytes.
     presence_bytes: Arc<AtomicUsize>,
     barrier: Option<BoxFuture<'static, PublicationNumber>>,
 }
@@ -121,8 +121,8 @@ impl Publications {
         Some(publish.boxed())
     }
 
-    /// Polls all new publications. They are sent in first-poll order, and a save check covers those sent
-    /// before it. Returns an error if an edit could not be published.
+    /// Polls all new publications. They are sent in the order in which they are first polled, and a save
+    /// check covers all publications sent before it. Returns an error if an edit could not be published.
     pub(super) async fn send_new(&mut self) -> Result<(), ClientError> {
         std::future::poll_fn(|context| {
             while let Poll::Ready(Some(result)) = self.edits.poll_next_unpin(context) {
@@ -244,7 +244,7 @@ mod tests {
         }
         assert_eq!(publications.presence.len(), ROOM_PRESENCE_PUBLISHING_MAX);
         assert!(publications.is_idle() && publications.has_capacity());
-        // Sending them frees capacity for more.
+        // Sending the pending updates frees up capacity.
         publications.send_new().await.unwrap();
         let all = async {
             while !publications.presence.is_empty() {

@@ -1,8 +1,8 @@
 //! Whole-document queries. They are slow on large documents, and a client may send them repeatedly.
 //!
-//! Queries have their own queue. After each one, all other work has priority for as long as it took. An edit
-//! thus waits for at most one query, however many are queued. The queue has one slot per WebSocket client and
-//! one per HTTP request.
+//! Queries have their own queue. After a query runs, all other work has priority for the same amount of time
+//! that the query took. An edit therefore waits for at most one query, no matter how many are queued. The
+//! queue has one slot per WebSocket client and one per HTTP request.
 
 use std::collections::VecDeque;
 
@@ -26,9 +26,9 @@ pub(super) struct QueryQueue {
 /// A pending query and its requester.
 #[derive(Debug)]
 pub(super) enum PendingQuery {
-    /// A client, which also receives the processing time.
+    /// A query from a client. The processing time is reported back to the client.
     Client(ParticipantId, RoomQuery, oneshot::Sender<Duration>),
-    /// A reader of the whole document.
+    /// A request to read the whole document.
     Reader(oneshot::Sender<EncodedDocument>),
 }
 
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn other_work_gets_equal_time_after_a_query() {
+    async fn queries_do_not_starve_other_work() {
         let mut questions = QueryQueue::new(Instant::now());
         assert!(questions.due().now_or_never().is_none(), "nobody asks");
         questions.add(client_query(1));

@@ -19,7 +19,7 @@ pub enum RoomRequest {
     Stateless(StatelessMessage),
     /// This client is internal and announces multiple users. WebSocket clients cannot trigger this request.
     SpeakForMany,
-    /// Sets the author of subsequent edits. WebSocket clients cannot trigger this request either.
+    /// Sets the author of subsequent edits. WebSocket clients cannot trigger this request.
     Author(Box<Author>),
 }
 
@@ -35,7 +35,7 @@ pub struct StatelessMessage {
 /// A client query. It may be slow, so it is [queued](super::queries).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RoomQuery {
-    /// Sync step 1: send everything that this state vector lacks.
+    /// Sync step 1: send all edits not covered by this state vector.
     Missing(StateVector),
     /// Sync step 2 from a read-only client. The room only checks it for edits, and applies nothing.
     Echo(Bytes),
@@ -51,10 +51,10 @@ pub const NOTHING: &[u8] = &[0, 0];
 pub struct ValidatedEdit {
     /// The encoded update.
     pub update: Bytes,
-    /// State vector of the edits that are saved with it.
+    /// State vector of the edits that count as saved once this update is saved.
     pub saves: StateVector,
-    /// Weight of the remaining chunks in bytes, if this is part of a larger edit. The document accepts the
-    /// whole edit or none of it.
+    /// If this is one chunk of a larger edit, the estimated memory usage of the remaining chunks, in bytes.
+    /// The edit is accepted or rejected as a whole.
     pub weight_behind: usize,
 }
 

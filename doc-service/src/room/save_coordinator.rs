@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use super::Context;
 use super::actor::{Actor, RoomExit};
 use super::state::Effects;
-use crate::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateNeed};
+use crate::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateRequirement};
 use crate::room::save::load::Size;
 use crate::room::save::ticker::Ticker;
 use crate::runtime::outbox::CloseReason;
@@ -18,7 +18,7 @@ use crate::store::memory;
 #[derive(Debug)]
 pub(super) struct SaveCoordinator {
     pub(super) ticker: Ticker,
-    /// Id of the last log entry in the state that the room wrote or merged last.
+    /// Id of the last log entry covered by the state that the room most recently wrote or merged.
     pub(super) covers: LogId,
     /// True if the document was edited since the last save began.
     is_modified: bool,
@@ -35,14 +35,15 @@ pub(super) struct SaveCoordinator {
 struct RunningSave {
     job: JoinHandle<(SaveOutcome, SaveJob)>,
     asks: mpsc::Receiver<SaveRequest>,
-    /// Size of the edits since the last state, at capture time.
+    /// Size of the edits made between the last state write and the capture.
     captured: Size,
 }
 
 /// Events from a running save.
 pub(super) enum SaveEvent {
     Ask(SaveRequest),
-    /// The result, the finished job, and the size of the edits in its state.
+    /// The save has finished. Holds the result, the job, and the size of the edits included in the captured
+    /// state.
     Done(SaveOutcome, Option<Box<SaveJob>>, Size),
 }
 
@@ -67,8 +68,8 @@ impl SaveCoordinator {
         self.ticker.mark_dirty(now);
     }
 
-    /// Records that the cluster may have lost edits, as in a failover. Their authors republish them, but may
-    /// be gone, leaving this room with the only copy.
+    /// Records that the cluster may have lost edits, for example in a failover. Authors normally republish
+    /// their edits, but if they have disconnected, this room may hold the only copy.
     pub(super) fn mark_log_suspect(&mut self, now: Instant) {
         if self.was_modified {
             self.doubts_log = true;
@@ -102,7 +103,8 @@ impl Drop for RunningSave {
 }
 
 impl Actor {
-    /// Starts a save if one is due, or if the document is closing with edits not yet in a state.
+    /// Starts a save if one is due, or if the document is closing and has edits that are not in the stored
+    /// state yet.
     pub(super) async fn start_save(&mut self, is_last: bool, now: Instant) -> Result<(), RoomExit> {
         let has_log = self.room.size().log().bytes > 0;
         if is_last && has_log && !self.saving.ticker.is_busy() {
@@ -130,7 +132,11 @@ impl Actor {
             holder: self.context.holder.clone(),
             covers: self.saving.covers,
             position: self.position,
-            state: if doubts_log || is_last { StateNeed::Urgent } else { self.room.size().state_need() },
+            state: if doubts_log || is_last {
+                StateRequirement::Urgent
+            } else {
+                self.room.size().state_need()
+            },
             is_modified: std::mem::take(&mut self.saving.is_modified),
             doubts_log,
             is_last,
@@ -187,7 +193,7 @@ impl Actor {
         Ok(())
     }
 
-    /// Captures the document. Blocks this room's edits, but not other rooms'.
+    /// Captures the document's content. This blocks edits in this room only.
     async fn capture(&mut self, with_state: bool) -> Result<Option<Capture>, RoomExit> {
         if let Some(running) = &mut self.saving.running {
             running.captured = self.room.size().log();
@@ -199,14 +205,14 @@ impl Actor {
         Ok(capture)
     }
 
-    /// Records how far a save has read, and carries unfinished work over to the next.
+    /// Records how much of the log a save has read, and carries unfinished work over to the next save.
     fn carry_over(&mut self, job: &SaveJob, saved: &SaveOutcome) {
         self.saving.covers = job.covers;
         self.position = self.position.max(job.position);
         let is_written = matches!(saved, SaveOutcome::Written(_));
         self.saving.has_saved_last = is_written && job.is_last;
         self.saving.is_modified |= job.is_modified && matches!(saved, SaveOutcome::Failed(_));
-        self.saving.doubts_log |= job.state == StateNeed::Urgent && !is_written;
+        self.saving.doubts_log |= job.state == StateRequirement::Urgent && !is_written;
     }
 
     fn end_save(

@@ -1,19 +1,22 @@
-//! An open document's size, which determines whether it accepts an edit and when its state is written.
+//! Tracks the size of an open document. The size determines whether an edit is accepted and when the state is
+//! written.
 //!
-//! The size is measured whenever the state is written. Each later edit counts as its worst-case growth.
+//! The size is measured whenever the state is written. Between measurements, each edit is assumed to add its
+//! worst-case size.
 
 use rustidocs_runtime::time::{Duration, Instant};
 
-use crate::room::save::job::StateNeed;
+use crate::room::save::job::StateRequirement;
 use crate::room::save::load::Size;
 use crate::runtime::outbox::CloseReason;
 use crate::store::memory::Reservation;
 
-/// The state is written when the log exceeds this fraction of it. That keeps the cost of states proportional
-/// to the edits, and the log faster to load than the state.
+/// The state is rewritten when the log exceeds this fraction of the state's size. This keeps the cost of
+/// writing states proportional to the volume of edits, and ensures that the log loads faster than the state.
 const LOG_PARTS: usize = 4;
 
-/// Fraction by which deletions can exceed the weight limit, so a full document can be emptied.
+/// Deletions may exceed the memory limit by this fraction, so that users can still delete content from a full
+/// document.
 const SLACK_PARTS: usize = 8;
 
 /// Cooldown before a rejected edit triggers another measurement of a full document.
@@ -23,7 +26,7 @@ const MEASURE_PAUSE: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct DocumentSize {
     state: Size,
-    /// The edits since the state.
+    /// Size of the edits made since the state was last written.
     log: Size,
     reservation: Reservation,
     /// True if a rejected edit might fit after the next measurement.
@@ -39,7 +42,8 @@ impl DocumentSize {
     ///
     /// Other documents have used up the memory.
     pub fn new(mut reservation: Reservation, state: Size, log: Size) -> Result<DocumentSize, CloseReason> {
-        // A log's weight is an upper bound. It must not make a document permanently unopenable.
+        // The memory estimate for the log is an upper bound. An overestimate must not permanently prevent the
+        // document from opening.
         let weight = (state.weight + log.weight).min(reservation.memory().load_max());
         if !reservation.try_resize(weight) {
             return Err(NO_MEMORY);
@@ -47,12 +51,12 @@ impl DocumentSize {
         Ok(DocumentSize { state, log, reservation, is_asked: false, asks_after: None })
     }
 
-    /// Returns an upper bound on the document's current weight, in bytes.
+    /// Returns an upper bound on the document's current memory usage, in bytes.
     pub fn weight(&self) -> usize {
         self.state.weight + self.log.weight
     }
 
-    /// Returns the size of the edits since the state.
+    /// Returns the size of the edits made since the state was last written.
     pub fn log(&self) -> Size {
         self.log
     }
@@ -61,7 +65,7 @@ impl DocumentSize {
     ///
     /// # Errors
     ///
-    /// [`CloseReason::TooBig`] if it does not fit. [`CloseReason::Full`] if it may fit later.
+    /// [`CloseReason::TooBig`] if the edit does not fit, or [`CloseReason::Full`] if it may fit later.
     pub fn admit(&mut self, growth: usize, only_deletes: bool, now: Instant) -> Result<(), CloseReason> {
         let document_max = self.reservation.memory().document_max();
         let slack = if only_deletes { document_max / SLACK_PARTS } else { 0 };
@@ -77,13 +81,14 @@ impl DocumentSize {
         Err(CloseReason::TooBig("the document in memory", document_max))
     }
 
-    /// Adds an edit that the document has applied.
+    /// Accounts for an edit that was applied to the document.
     pub fn add(&mut self, edit: Size) {
         self.log += edit;
         self.reservation.resize(self.weight());
     }
 
-    /// Records a new state, captured when the edits since the last one had size `covered`.
+    /// Records the size of a new state. `covered` is the size of the edits made between the previous state
+    /// and the capture of the new one.
     pub fn record_measurement(&mut self, state: Size, covered: Size, now: Instant) {
         self.state = state;
         self.log.bytes = self.log.bytes.saturating_sub(covered.bytes);
@@ -94,19 +99,19 @@ impl DocumentSize {
         }
     }
 
-    /// Returns true if a rejected edit is waiting for a measurement.
+    /// Returns true if the document should be measured again because an edit was rejected.
     pub fn needs_measurement(&self) -> bool {
         self.is_asked
     }
 
     /// Returns whether a new state is needed.
-    pub fn state_need(&self) -> StateNeed {
+    pub fn state_need(&self) -> StateRequirement {
         if self.is_asked || self.log.weight >= self.reservation.memory().document_max() / SLACK_PARTS {
-            StateNeed::Urgent
+            StateRequirement::Urgent
         } else if self.log.bytes * LOG_PARTS > self.state.bytes {
-            StateNeed::Wanted
+            StateRequirement::Wanted
         } else {
-            StateNeed::None
+            StateRequirement::None
         }
     }
 }
@@ -138,9 +143,9 @@ mod tests {
         assert_eq!(full.admit(1_000, true, now), Ok(()));
         full.add(size(10, 1_000));
         assert!(matches!(full.admit(1, false, now), Err(CloseReason::Full(_))), "it may be lighter now");
-        assert_eq!(full.state_need(), StateNeed::Urgent);
+        assert_eq!(full.state_need(), StateRequirement::Urgent);
         full.record_measurement(size(10, MAX / 2), full.log(), now);
-        assert_eq!((full.admit(1, false, now), full.state_need()), (Ok(()), StateNeed::None));
+        assert_eq!((full.admit(1, false, now), full.state_need()), (Ok(()), StateRequirement::None));
     }
 
     #[test]
@@ -157,8 +162,8 @@ mod tests {
     fn state_is_written_when_log_reaches_a_quarter_of_its_size() {
         let mut long = document(size(1_000, 10_000));
         long.add(size(250, 1_000));
-        assert_eq!(long.state_need(), StateNeed::None);
+        assert_eq!(long.state_need(), StateRequirement::None);
         long.add(size(1, 1_000));
-        assert_eq!(long.state_need(), StateNeed::Wanted);
+        assert_eq!(long.state_need(), StateRequirement::Wanted);
     }
 }

@@ -1,5 +1,5 @@
-//! Updates received on the channel but not found in the log. A Redis client can publish an update without
-//! logging it, and only a state preserves such an update.
+//! Tracks updates that were received on the channel but not found in the log. A Redis client can publish an
+//! update without logging it, in which case the update is only persisted when the state is written.
 
 use std::collections::HashMap;
 
@@ -8,7 +8,7 @@ use bytes::Bytes;
 /// Received updates that may be missing from the log.
 #[derive(Debug, Default)]
 pub struct UnloggedUpdates {
-    /// Each update, with the number of saves started when it was received.
+    /// Maps each update to the number of saves that had started when it was received.
     heard: HashMap<Bytes, u64>,
     saves: u64,
 }
@@ -29,12 +29,12 @@ impl UnloggedUpdates {
         self.saves += 1;
     }
 
-    /// Returns true if an update received before the save is still missing.
+    /// Returns true if an update received before the save started has still not been found in the log.
     pub fn has_missing(&self) -> bool {
         self.heard.values().any(|saves| *saves < self.saves)
     }
 
-    /// Drops the updates received before the save, which wrote them with the state.
+    /// Drops the updates received before the save started, because they are now part of the stored state.
     pub fn remove_saved(&mut self) {
         self.heard.retain(|_, saves| *saves == self.saves);
         self.heard.shrink_to_fit();

@@ -12,7 +12,8 @@ pub async fn publish(client: &Client, channel: &str, message: &Value) {
     }
 }
 
-/// Notifies all services of a permission change, in one document or any, so open connections recheck.
+/// Notifies all services that permissions have changed, either for one document or globally, so that they
+/// reauthorize their open connections.
 pub async fn links(client: &Client, document: Option<&DocumentId>) {
     publish(
         client,

@@ -3,7 +3,7 @@
 /// An invalid value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{name} {value}: {why}")]
-pub struct BadSettings {
+pub struct SettingsError {
     pub(crate) name: &'static str,
     pub(crate) value: String,
     pub(crate) why: String,

@@ -22,13 +22,13 @@ pub struct NodeStatus {
     pub id: String,
     /// The client-facing address.
     pub address: Address,
-    /// Its hostname, or else its IP.
+    /// The node's host name, or its IP address if it has none.
     pub machine: String,
-    /// Its primary's id; `None` for a primary.
+    /// The id of the node's primary, or `None` if the node is itself a primary.
     pub primary: Option<String>,
-    /// Number of slots it owns.
+    /// Number of slots that the node owns.
     pub slots: usize,
-    /// Its `INFO replication`; `None` if it does not respond.
+    /// The node's `INFO replication` output, or `None` if the node does not respond.
     pub info: Option<String>,
 }
 
@@ -94,7 +94,7 @@ async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<No
     };
     let nodes: Vec<NodeStatus> =
         listed.lines().filter_map(|line| NodeStatus::parse_line(line, seed)).collect();
-    // A node that has not met any peers knows nothing about the cluster.
+    // A node that has not connected to any peers yet has no information about the cluster.
     nodes
         .iter()
         .any(|node| node.slots > 0)
@@ -161,7 +161,7 @@ fn risk(nodes: &[NodeStatus]) -> Option<String> {
     for primary in &primaries {
         let replicas = || nodes.iter().filter(|it| it.primary.as_ref() == Some(&primary.id));
         let is_copy = |it: &NodeStatus| it.machine != primary.machine && lag(it, primary).is_some();
-        // Redis and Valkey have no in-sync sets. A primary counts itself.
+        // Redis and Valkey do not have in-sync sets. The count includes the primary itself.
         let at_home = 1 + replicas().filter(|it| it.machine == primary.machine).count() as u64;
         if !replicas().any(is_copy) || primary.number("in_sync_copies").is_some_and(|it| it <= at_home) {
             return Some(format!(
@@ -182,7 +182,8 @@ fn risk(nodes: &[NodeStatus]) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// Three primaries, each with its machine, its replica's machine, and its in-sync copy count.
+    /// Evaluates a cluster of three primaries. Each is described by its machine, its replica's machine, and
+    /// the number of in-sync nodes in its shard.
     fn risk_of(shards: [(&str, &str, u8); 3]) -> Option<String> {
         let nodes = shards.iter().enumerate().flat_map(|(id, (home, other, in_sync))| {
             let primary = format!("p{id} 10.0.0.1:7000@17000,{home} master - 0 0 1 connected 0-9 12 [5->-x]");

@@ -1,8 +1,8 @@
 //! Reports whether documents can currently be edited and saved.
 //!
-//! One task runs all checks. It reads the primaries' settings every few seconds and, on request, also saves a
-//! write on each. Concurrent callers share one check, and checks are rate limited. Results are thus never
-//! stale, and load is capped at two checks per second.
+//! A single task runs all checks. It reads the primaries' settings every few seconds and, on request, also
+//! verifies that each primary can save a write. Concurrent callers share one check, and checks are rate
+//! limited. As a result, the status is never stale, and the load is capped at two checks per second.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,7 +37,7 @@ pub enum HealthProblem {
     Cluster(#[from] ClientError),
 }
 
-/// The durability that *saved* guarantees, or why nothing can be saved.
+/// The durability guarantee for *saved* edits, or the reason why edits cannot be saved.
 pub type HealthResult = Result<DurabilityGuarantee, HealthProblem>;
 
 /// The health of the cluster, as this service sees it.
@@ -93,14 +93,14 @@ impl Health {
                 let verdict = self.check().await;
                 self.checked.send_modify(|last| *last = verdict);
             } else {
-                // `look` has already logged the result.
+                // `check_settings` has already logged the result.
                 let _ = self.check_settings().await;
             }
             sleep_until(next).await;
         }
     }
 
-    /// Reads the settings, and saves a write on every primary.
+    /// Reads the settings, and verifies that every primary can save a test write.
     ///
     /// # Errors
     ///
@@ -116,7 +116,7 @@ impl Health {
         Ok(meaning)
     }
 
-    /// Returns true if the last check found corrupt slots. The others are still served.
+    /// Returns true if the last check found corrupt slots. The remaining slots are still served.
     pub fn is_damaged(&self) -> bool {
         self.is_damaged.load(Ordering::Relaxed)
     }

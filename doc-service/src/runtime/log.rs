@@ -15,7 +15,7 @@ const PERIOD: Duration = Duration::from_secs(60);
 /// An invalid log filter.
 #[derive(Debug, thiserror::Error)]
 #[error("--log {rules}: {why}")]
-pub struct BadLog {
+pub struct LogConfigError {
     rules: String,
     why: String,
 }
@@ -24,9 +24,9 @@ pub struct BadLog {
 ///
 /// # Errors
 ///
-/// [`BadLog`] if the filter is malformed, or logging has already started.
-pub fn start(rules: &str) -> Result<(), BadLog> {
-    let bad = |why: String| BadLog { rules: rules.to_owned(), why };
+/// [`LogConfigError`] if the filter is malformed, or logging has already started.
+pub fn start(rules: &str) -> Result<(), LogConfigError> {
+    let bad = |why: String| LogConfigError { rules: rules.to_owned(), why };
     // The filter would treat any other word as a module name, and log nothing.
     if let Some(word) =
         rules.split(',').find(|rule| !rule.contains('=') && rule.parse::<LevelFilter>().is_err())
@@ -45,8 +45,8 @@ pub fn start(rules: &str) -> Result<(), BadLog> {
         .map_err(|why| bad(why.to_string()))
 }
 
-/// Logs events that unauthenticated clients can trigger. Lines are few and short, so no one can fill the
-/// disk.
+/// Logs events that unauthenticated clients can trigger. The number and length of lines are limited, so that
+/// an attacker cannot fill the disk.
 #[derive(Debug, Default)]
 pub struct UnauthenticatedLog {
     /// The start of the current period, and the number of events in it.

@@ -43,9 +43,9 @@ pub struct Metrics {
     pub received_bytes_total: Counter,
     /// Message bytes sent to WebSocket clients.
     pub sent_bytes_total: Counter,
-    /// Clients rejected or closed because of the data they sent.
+    /// Clients rejected or disconnected because of the data they sent.
     pub refused_total: Counter,
-    /// Clients closed because they read too slowly.
+    /// Clients disconnected because they read too slowly.
     pub too_slow_total: Counter,
     /// Channel messages and log entries skipped as malformed or malicious.
     pub bad_messages_total: Counter,
@@ -53,7 +53,7 @@ pub struct Metrics {
     pub rebuilt_total: Counter,
     /// Snapshots written.
     pub snapshots_total: Counter,
-    /// States written, each replacing a log.
+    /// Full document states written, each of which compacts a log.
     pub states_total: Counter,
     /// Snapshots that could not be written.
     pub snapshot_failures_total: Counter,
@@ -68,7 +68,7 @@ pub struct Metrics {
 /// Values sampled at scrape time. Unavailable ones are omitted.
 #[derive(Debug, Default)]
 pub struct SampledMetrics {
-    /// Describes what *saved* guarantees on this cluster.
+    /// Describes the durability guarantee for *saved* edits on this cluster.
     pub saved_meaning: String,
     /// Number of documents in the default workspace.
     pub documents: Option<u64>,
@@ -76,7 +76,7 @@ pub struct SampledMetrics {
     pub room_bytes: u64,
     /// Free and total bytes on the `--data` disk.
     pub disk: Option<(u64, u64)>,
-    /// The machines.
+    /// The status of the cluster's machines.
     pub cluster: Option<ClusterReport>,
 }
 

@@ -3,7 +3,7 @@
 //! - [`outbox`]: queued messages for one client, and close reasons. [`announce`]: broadcasts to all services.
 //! - [`metrics`], [`log`], [`health`]: monitoring. [`cluster_status`]: the state of the cluster's machines.
 //! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
-//! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: changes that apps watch.
+//! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: change notifications for the apps.
 
 pub mod announce;
 pub mod bad_settings;

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 /// Retry delay after a failed subscription.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
-/// Number of topics between sweeps for unwatched ones.
+/// Topics without watchers are cleaned up each time this many topics have been added.
 const SWEEP_EVERY: usize = 64;
 
 /// The watched topics, by name.

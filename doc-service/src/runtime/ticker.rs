@@ -1,11 +1,11 @@
 //! A shared tick for timers that need not be exact.
 //!
-//! Waking up costs more than most of the work that follows, and batched requests share system calls and round
+//! A wakeup usually costs more than the work it triggers, and batched requests share system calls and round
 //! trips. Document and connection timers are therefore aligned to fire together.
 
 use rustidocs_runtime::time::{Duration, Instant, Interval, MissedTickBehavior, interval};
 
-/// Ticks per timer period. With fewer, each tick's work would delay keystrokes.
+/// Number of ticks per timer period. With fewer ticks, each one would do enough work to delay keystrokes.
 const BEATS_PER_PERIOD: u32 = 12;
 
 /// The instant from which a service's ticks are counted.

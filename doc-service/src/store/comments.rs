@@ -1,8 +1,9 @@
 //! Comment threads, stored in the cluster (`docs/decisions/comments.md`).
 //!
-//! The hash `doc:{ID}:comments` has a field per thread, its `:revision`, and the users for whom threads are
-//! `:waiting`. The sorted set `doc:{ID}:comments:done` holds recent commands, for deduplication. The sorted
-//! set `docs:commented:WHO` holds the documents in which a thread has needed a user's attention.
+//! The hash `doc:{ID}:comments` has one field per thread, a `:revision` field, and a `:waiting` field that
+//! lists the users whose attention is needed. The sorted set `doc:{ID}:comments:done` holds recent commands,
+//! for deduplication. The sorted set `docs:commented:WHO` holds the documents in which a thread has needed
+//! that user's attention at some point.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,10 +25,10 @@ use crate::store::history::{self, HistoryStore};
 /// Maximum JSON size of a document's threads, in bytes.
 const THREADS_BYTES_MAX: usize = 2 << 20;
 
-/// Number of commands per document remembered for deduplication.
+/// Number of recent commands stored per document for deduplication.
 const DONE_MAX: i64 = 10_000;
 
-/// Maximum documents listed as needing one user's attention.
+/// Maximum number of documents in a user's list of documents that need attention.
 const COMMENTED_MAX: i64 = 1_000;
 
 /// Maximum attempts per update. An attempt fails on a concurrent change.
@@ -36,7 +37,8 @@ const TRIES: usize = 16;
 /// Timeout for saving a change.
 const SAVED_DEADLINE: Duration = Duration::from_secs(8);
 
-/// Non-thread fields. Ids never contain a colon.
+/// Names of the hash fields that are not threads. They cannot collide with thread ids, which never contain a
+/// colon.
 const REVISION: &str = ":revision";
 const WAITING: &str = ":waiting";
 
@@ -59,7 +61,7 @@ impl<'a> Comments<'a> {
         Comments { client, id, hash, done }
     }
 
-    /// Returns a string that changes whenever a thread does.
+    /// Returns a revision string that changes whenever any thread changes.
     ///
     /// # Errors
     ///
@@ -137,7 +139,7 @@ impl<'a> Comments<'a> {
             self.index_for_users(awaited_users(&threads, owner)).await.map_err(CatalogError::from)?;
             Catalog::new(self.client.clone()).notify(self.id, &meta.workspace);
             self.client.verify_saving(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
-            // The confirmation may come from a new primary that never got the change.
+            // The confirmation may come from a new primary that never received the change.
             if self.is_done(digest).await.map_err(CatalogError::from)? {
                 return Ok(threads);
             }
@@ -155,7 +157,7 @@ impl<'a> Comments<'a> {
         Ok((!threads.is_empty()).then(|| json!(threads).to_string().into_bytes()))
     }
 
-    /// Adds the exported threads that the document lacks.
+    /// Imports threads from an export, skipping any that the document already has.
     ///
     /// # Errors
     ///
@@ -199,7 +201,8 @@ impl<'a> Comments<'a> {
         owner: Option<&str>,
         digest: &str,
     ) -> Result<Vec<Command>, CatalogError> {
-        // Only new or longer comments are rejected, so that users can always resolve and delete.
+        // Only reject changes that add or lengthen comments, so that users can always resolve and delete
+        // threads.
         let size = |threads: &Threads| -> usize {
             threads.values().map(|it| serde_json::to_vec(&it.comments).map_or(0, |json| json.len())).sum()
         };

@@ -16,13 +16,14 @@ use shared::names::DocumentId;
 use crate::auth::{PermitPool, PoolPermit};
 use crate::store::catalog::CatalogError;
 
-/// Timeout for a calculation to start, and again for its values. Exceeds the calculation time limit.
+/// Timeout applied separately to starting a calculation and to waiting for its results. It is longer than the
+/// calculation time limit.
 pub const COMPUTE_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Permits for concurrent calculations.
 static CALCULATIONS: Permits = Permits { taken: Mutex::new(0), given_back: Condvar::new() };
 
-/// Maximum concurrent client exports. One calculation is reserved for saving.
+/// Maximum number of concurrent client exports. One calculation permit is reserved for saving.
 const TURNS_MAX: usize = CALCULATIONS_MAX - 1;
 
 /// Maximum concurrent plain text reads. Each holds its document in memory.
@@ -46,11 +47,11 @@ pub struct ExportLimiter {
 pub struct WorkbookState {
     /// The content.
     pub workbook: Workbook,
-    /// Its values, if a replica calculates them.
+    /// The workbook's formula values, if a replica is calculating them.
     pub checkpoint: Option<Checkpoint>,
 }
 
-/// Lets saves use the values of replicas, which belong to a higher layer.
+/// Gives save jobs access to the formula values in replicas, which belong to a higher layer.
 #[derive(Default)]
 pub struct LiveWorkbooks(OnceLock<Box<dyn Fn(DocumentId) -> LiveState + Send + Sync>>);
 
@@ -78,7 +79,7 @@ impl From<ExportError> for CatalogError {
 ///
 /// # Errors
 ///
-/// The document is corrupt, or its formulas time out.
+/// The document is corrupt, or formula evaluation times out.
 pub fn readable(document: &Document) -> Result<String, ExportError> {
     match document.kind() {
         DocumentKind::Text => text::plain_text(document).map_err(|_| ExportError::Damaged),
@@ -92,7 +93,7 @@ pub fn readable(document: &Document) -> Result<String, ExportError> {
 ///
 /// # Errors
 ///
-/// The document is corrupt, or its formulas time out.
+/// The document is corrupt, or formula evaluation times out.
 pub fn readable_state(kind: DocumentKind, update: &[u8]) -> Result<String, ExportError> {
     match kind {
         DocumentKind::Text => {
@@ -133,7 +134,7 @@ impl WorkbookState {
     ///
     /// # Errors
     ///
-    /// The formulas time out.
+    /// Formula evaluation times out.
     pub fn readable(mut self) -> Result<String, ExportError> {
         self.checkpoint.take_if(|checkpoint| checkpoint.wait(COMPUTE_DEADLINE).is_none());
         Ok(workbook_to_csv(&self.workbook, &*self.values()?))
@@ -197,7 +198,7 @@ struct Permits {
 struct Permit(&'static Permits);
 
 impl Permits {
-    /// Waits for a permit, up to the given time.
+    /// Waits for a permit until the given timeout expires.
     fn acquire(&'static self, at_most: Duration) -> Option<Permit> {
         let mut taken = self.taken.lock();
         let all_taken = |taken: &mut usize| *taken >= CALCULATIONS_MAX;

@@ -1,13 +1,13 @@
-//! The document memory limit (`--memory`). Documents are counted by their estimated
-//! [weight](rustidocs_document::update::weight).
+//! The document memory limit (`--memory`). Accounting is based on each document's [estimated memory
+//! usage](rustidocs_document::update::weight).
 //!
 //! | share | use |
 //! |---|---|
 //! | three quarters | open documents, with an eighth reserved for small ones |
 //! | one quarter | temporary copies for loading, saving and exporting |
 //!
-//! A document can use at most a quarter, so any accepted document can be both open and copied, with space
-//! left for others.
+//! A single document can use at most a quarter of the limit, so any accepted document can be open and copied
+//! at the same time while leaving memory for other documents.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,13 +19,15 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::store::catalog::CatalogError;
 
-/// Weight in bytes up to which working inline is faster than waking another thread.
+/// Largest in-memory size, in bytes, for which running work inline is faster than waking another thread.
 const QUICK_BYTES_MAX: usize = 128 * 1024;
 
-/// Accounting unit for copies, in bytes. Smaller copies never wait.
+/// Granularity of memory reservations for temporary copies, in bytes. Smaller copies never wait for a
+/// reservation.
 const COPY_UNIT_BYTES: usize = 1024 * 1024;
 
-/// A document is small if this many of its size fit in the open document budget.
+/// A document counts as small if this many documents of the same size would fit in the budget for open
+/// documents.
 const LIGHT_DOCUMENTS: usize = 256;
 
 /// Timeout for reserving memory for a copy.
@@ -47,19 +49,19 @@ pub struct Reservation {
 }
 
 impl MemoryBudget {
-    /// Creates an unused budget. `bound` is in bytes.
+    /// Creates a budget with no reservations. `bound` is the limit in bytes.
     pub fn new(bound: usize) -> MemoryBudget {
         let copies = Arc::new(Semaphore::new(bound / 4 / COPY_UNIT_BYTES));
         MemoryBudget { bound, reserved: AtomicUsize::new(0), copies }
     }
 
-    /// Returns the weight above which a document rejects edits, in bytes.
+    /// Returns the memory usage above which a document rejects edits, in bytes.
     pub fn document_max(&self) -> usize {
         (self.bound / 4).min(DOCUMENT_WEIGHT_BYTES_MAX)
     }
 
-    /// Returns the weight above which a document is not loaded, in bytes. Such a document was written under a
-    /// higher limit, or bypassed the service.
+    /// Returns the memory usage above which a document is not loaded, in bytes. A document can only be this
+    /// large if it was written under a higher limit or without going through the service.
     pub fn load_max(&self) -> usize {
         self.bound / 16 * 5
     }
@@ -85,7 +87,7 @@ impl MemoryBudget {
         permit.ok().and_then(Result::ok).ok_or(CatalogError::Busy)
     }
 
-    /// Runs work that copies a document through [`run_or_offload`], once memory is available.
+    /// Waits until there is enough memory to copy a document, then runs the work with [`run_or_offload`].
     ///
     /// # Errors
     ///
@@ -104,7 +106,7 @@ impl MemoryBudget {
     }
 }
 
-/// Runs work on data of this weight: inline if small, and otherwise on another thread.
+/// Runs the work inline if the data is small, or on another thread otherwise.
 ///
 /// # Errors
 ///
@@ -158,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_documents_leave_memory_for_small_ones() {
+    fn memory_is_reserved_for_small_documents() {
         let memory = Arc::new(MemoryBudget::new(2 << 30));
         let [mut first, mut second, mut third] = [(); 3].map(|()| memory.reserve());
         assert!(first.try_resize(memory.document_max()) && second.try_resize(memory.document_max()));
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn large_copies_queue_and_small_ones_never_wait() {
+    async fn only_large_copies_are_queued() {
         let memory = MemoryBudget::new(2 << 30);
         let first = memory.reserve_copy(memory.load_max()).await.unwrap();
         let mut second = Box::pin(memory.reserve_copy(memory.document_max() / 2));

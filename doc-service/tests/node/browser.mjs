@@ -51,7 +51,7 @@ const requests = {
     return decodeURIComponent(address.slice('/d/'.length))
   },
 
-  /** Both type concurrently, and see each other's text, caret and name. */
+  /** Both users type concurrently and see each other's text, caret and name. */
   async typeTogether () {
     await ben.goto(address)
     await editor(ben).click()
@@ -104,11 +104,11 @@ const requests = {
     await ben.goto('about:blank')
   },
 
-  /** The service is back. */
+  /** The service is available again. */
   async merged () {
     await saved(ana)
     assert(!(await text(ana)).includes('Ben offline'))
-    // The list page delivers the edits from a closed tab.
+    // The document list page uploads the unsaved edits from a closed tab.
     await ben.goto('/')
     await until('Ana reads it', async () => (await text(ana)).includes('[Ben offline]') || await text(ana))
     await ben.goto(address)
@@ -151,7 +151,7 @@ const requests = {
     await keepsRight('#getting-started-guide')
   },
 
-  /** A printout contains only the rendered text. It can also be exported to a file. */
+  /** A printout contains only the rendered text. The document can also be exported to a file. */
   async takeAway () {
     await ana.emulateMedia({ media: 'print' })
     await ana.evaluate(() => dispatchEvent(new Event('beforeprint')))

@@ -13,7 +13,10 @@ async function api (method, path, body) {
   assert(response.ok, await response.text())
 }
 
-/** Opens a page. Its `quiet` resolves once it has made no request for several `/changes` heartbeats. */
+/**
+ * Opens a page. The `quiet` helper resolves once the page has made no requests for several `/changes`
+ * heartbeats.
+ */
 async function open (path) {
   const page = await person('Ana')
   // The app replaces its socket after a stall.

@@ -1,7 +1,7 @@
-// Chromium test harness: user pages and test requests. The test writes one JSON request per line to stdin,
-// and reads one JSON reply per line.
+// Chromium test harness that opens a page for each user and handles requests from the test. The test writes
+// one JSON request per line to stdin, and reads one JSON reply per line.
 //
-// Users connect as real colleagues would: by host name, over plain HTTP, with network latency.
+// Users connect as they would in a real deployment: by host name, over plain HTTP, and with network latency.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync } from 'node:fs'
@@ -29,7 +29,7 @@ export const browser = await chromium.launch({
   ]
 })
 
-/** Violations by any page: third-party requests, policy violations, and errors. */
+/** Problems detected on any page: third-party requests, policy violations, and errors. */
 export const faults = []
 
 /** Opens a page for a user with this name. */
@@ -42,7 +42,8 @@ export async function person (name, options = {}) {
     if (localStorage.getItem('rustidocs.name') === null) localStorage.setItem('rustidocs.name', name)
     document.addEventListener('securitypolicyviolation', ({ violatedDirective, blockedURI }) =>
       console.error(`policy: ${violatedDirective} ${blockedURI}`))
-    // Names fade and the caret blinks. That keeps the compositor busy, and axe would check a random frame.
+    // Disable the fading name tags and the blinking caret. These animations keep the compositor busy, and axe
+    // would check an arbitrary frame.
     const still = new CSSStyleSheet()
     still.replaceSync('.of-other .name, .grid-other > span, .cm-cursorLayer { animation: none !important; opacity: 1 !important }')
     document.adoptedStyleSheets.push(still)
@@ -59,7 +60,10 @@ export async function person (name, options = {}) {
 
 let otherProgram
 
-/** Runs a function as another desktop app: a page with access to `navigator.clipboard`. */
+/**
+ * Simulates another desktop application by running a function in a page that has access to
+ * `navigator.clipboard`.
+ */
 export async function withClipboard (work, argument) {
   if (otherProgram === undefined) {
     otherProgram = await browser.newPage({ permissions: ['clipboard-read', 'clipboard-write'] })
@@ -85,7 +89,8 @@ export async function accessible (page) {
 }
 
 /**
- * The open document's source. The editor hides markup, so it is read the way `EditorView.findFromDOM` does.
+ * Returns the open document's source text. The editor hides markup, so this accesses the editor state the
+ * same way `EditorView.findFromDOM` does.
  */
 export const text = page => page.locator('.cm-content').evaluateAll(all => all[0]?.cmTile.root.view.state.doc.toString() ?? '')
 
@@ -116,7 +121,7 @@ async function pictures () {
   return folder
 }
 
-/** Serves the test's requests until it ends. */
+/** Handles requests from the test until the test ends. */
 export async function serve (requests) {
   for await (const text of readline.createInterface({ input: process.stdin })) {
     const request = JSON.parse(text)

@@ -37,7 +37,7 @@ const requests = {
   paste: ({ bytes, end }) => text().insert(text().length, 'lorem ipsum '.repeat(Math.ceil(bytes / 12)) + end),
   // A value nested deeply enough to be rejected.
   deep: ({ levels }) => { doc.getMap('files').set('deep', JSON.parse('['.repeat(levels) + ']'.repeat(levels))) },
-  // Mimics versions before 3.1, which treat no close code as final.
+  // Mimics y-websocket versions before 3.1, which reconnect after every close code.
   returnAlways: () => { provider.shouldReconnect = () => true },
   endsWith: ({ text: words }) => text().toString().endsWith(words),
   remove: ({ index, length }) => text().delete(index, length),

@@ -23,7 +23,7 @@ await serve({
     await gil.keyboard.press('Control+Enter')
     await gil.getByText('Not sent yet').waitFor()
     assert.equal(await gil.getByRole('button', { name: 'Accept' }).count(), 0)
-    // The next page finds the suggestion in browser storage.
+    // The next page load will restore the suggestion from browser storage.
     address = gil.url()
     await gil.goto('about:blank')
   },
@@ -50,11 +50,13 @@ await serve({
     await gil.getByRole('textbox', { name: 'Your reply' }).fill('Ask ')
     await press(ana, 'Comment options')
     await ana.getByRole('menuitem', { name: 'Edit' }).click()
-    await ana.keyboard.type(' else, @ros\n')
+    await ana.keyboard.type(' else, @ros')
+    await ana.getByRole('option', { name: 'Rosa' }).waitFor()
+    await ana.keyboard.press('Enter')
     await press(ana, 'Save')
     await press(ana, 'Resolve')
     for (const words of ['Who else, @Rosa', 'Resolved by Root']) await gil.getByText(words).waitFor()
-    // The reply still has its text and the focus.
+    // The reply field keeps its text and focus.
     await gil.keyboard.type('@ros')
     assert.equal(await gil.getByRole('option').count(), 0, 'guests cannot list members')
     await press(gil, 'Reply')

@@ -1,4 +1,4 @@
-// Yjs documents as popular editors write them.
+// Sample Yjs documents with the structures that popular editors produce.
 
 import * as Y from 'yjs'
 
@@ -39,11 +39,11 @@ export const documents = {
   },
   // A board of cards, made of maps and arrays.
   board: doc => doc.getArray('cards').push([new Y.Map([['title', 'Paint'], ['tags', ['a', 'b']]]), { order: 2n, done: undefined }]),
-  // An array under our text root's name.
+  // An array root with the same name as our text root.
   array: doc => doc.getArray('content').push(['one', 2, { three: 3, two: 2 }]),
   // A subdocument.
   subdocument: doc => doc.getMap('files').set('notes', new Y.Doc({ guid: 'notes-1', autoLoad: true })),
-  // One name for two types.
+  // The same root name used for two different types.
   mixed: doc => doc.getMap('content').set('color', 'red'),
   picture: doc => doc.getMap('files').set('picture', new Uint8Array(70_000).fill(7)),
   hook: doc => doc.getXmlFragment('page').insert(0, [new Y.XmlHook('widget')])

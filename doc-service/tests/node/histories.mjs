@@ -3,9 +3,9 @@
 //
 //   node histories.mjs yjs|y14
 //
-// `make` has a few users edit, sync, go offline, undo and reconnect, and returns the updates they would have
-// sent. `compare` reads a document built from those updates, and returns how it differs from the one that Yjs
-// builds.
+// `make` simulates a few users who edit, sync, go offline, undo and reconnect, and returns the updates that
+// they would have sent. `compare` reads a document built from those updates, and returns its differences from
+// the document that Yjs builds.
 
 import readline from 'node:readline'
 import * as Y13 from 'yjs'
@@ -78,7 +78,8 @@ const requests = {
           if (random.chance(3)) desk.sent.push(Y.encodeStateAsUpdate(desk.doc))
           break
         case 5:
-          // Some clients batch updates into one. Missing updates between them become gaps.
+          // Some clients merge several updates into one. Any updates missing from the sequence become gaps in
+          // the merged update.
           if (desk.sent.length > 2 && random.chance(2)) {
             desk.sent.push(Y.mergeUpdates(desk.sent.filter(() => random.chance(2)).concat(desk.sent.slice(-1))))
           }
@@ -118,7 +119,7 @@ function contents (type) {
       else formats.set(item.content.key, said(item.content.value))
       continue
     }
-    // Each client removes redundant formats on its own, so only the effective formatting is compared.
+    // Each client cleans up redundant formatting independently, so only the effective formatting is compared.
     const look = JSON.stringify([...formats].sort())
     // If a surrogate pair is split, each client replaces both halves when it sees the split.
     const values = kind === 'ContentString' ? [...item.content.str.replace(/[\ud800-\udfff]/g, '\ufffd')] : held(item.content, kind).map(said)

@@ -46,7 +46,7 @@ const requests = {
   // Scopes, rejection reasons and close events, in order.
   events: () => events,
   heard: () => heard,
-  // True if the service has this client's edits, and the client has everything else.
+  // True if the client and the service have received all of each other's edits.
   synced: provider => provider.synced && !provider.hasUnsyncedChanges,
   text: provider => content(provider).toString(),
   append: (provider, { text }) => content(provider).insert(content(provider).length, text),
@@ -58,8 +58,8 @@ const requests = {
     provider.configuration.token = token
     provider.sendToken()
   },
-  // Makes `token` a function. It returns `first` at least once and until the time `from`, and `then`
-  // afterward.
+  // Sets `token` to a function that returns `first` on the first call and until the time `from`, and returns
+  // `then` after that.
   tokens: (provider, { first, then, from, times = 1 }) => {
     let calls = 0
     provider.configuration.token = async () => (calls++ === 0 || Date.now() < from ? first : then)

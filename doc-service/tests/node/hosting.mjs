@@ -132,7 +132,7 @@ const requests = {
     }
   },
 
-  /** All traffic is dropped, even connection closes. Users keep editing. */
+  /** All traffic is dropped, including the packets that close connections. Users keep editing. */
   async goSilent () {
     line.silence()
     const write = async () => {
@@ -155,7 +155,9 @@ const requests = {
     await Promise.all(pages.map(saved))
   },
 
-  /** All navigation stays within the service, and users are offered the actions they can perform. */
+  /**
+   * Navigation never leaves the service, and the UI offers the actions that each user is allowed to perform.
+   */
   async walkAround () {
     const changes = entries => entries.filter(entry => ['Rename', 'Delete'].includes(entry))
     assert.deepEqual(changes(await menu(ben, 'Options for Untitled document')), ['Rename'])
@@ -163,7 +165,7 @@ const requests = {
     await button(cleo.sheet, 'Document options').click()
     await Promise.all([cleo.sheet.waitForEvent('download'), cleo.sheet.getByRole('menuitem', { name: 'Download as CSV' }).click()])
 
-    // Proxies tend to normalize such names.
+    // Proxies tend to normalize paths like the ones below.
     const page = await ana.text.context().newPage()
     for (const [path, id] of [['plans/2027/été', 'plans/2027/été'], ['a%2F%2Fb%2F..%2Fc', 'a//b/../c']]) {
       await page.goto(`${list}d/${path}`)
@@ -209,7 +211,7 @@ const requests = {
     }
   },
 
-  /** Ana reverts Gus's text edits, restores the rest, and removes him. */
+  /** Ana reverts Gus's text edits, restores the spreadsheet and the deleted document, and removes Gus. */
   async ownerMends (wanted) {
     await choose(ana.text, 'Document options', 'Version history')
     await ana.text.locator('.changes del[title=Gus]').first().waitFor()
@@ -250,7 +252,9 @@ const requests = {
     await editor(ana.text).click()
   },
 
-  /** One message takes seven seconds to reach the service, and as long to reach the others. */
+  /**
+   * A single message takes seven seconds to reach the service, and another seven to reach the other users.
+   */
   async pasteSlowly () {
     sockets = line.sockets
     line.bytesPerSecond = 14_000

@@ -27,7 +27,7 @@ const requests = {
     pairs.set(kid, { alg, ...generateKeyPairSync(...kinds[alg]) })
     return pairs.get(kid).publicKey.export({ format: 'pem', type: 'spki' })
   },
-  // `head` can lie about the key.
+  // `head` can override the token header with incorrect key information.
   sign: ({ kid, head, claims }) => {
     const { alg, privateKey: key } = pairs.get(kid)
     const message = `${part({ alg, kid, ...head })}.${part(claims)}`

@@ -31,7 +31,10 @@ export class Line {
     return line
   }
 
-  /** Drops all traffic from now on, even connection closes. New connections get no response. */
+  /**
+   * Drops all further traffic, including the packets that close connections. New connections receive no
+   * response.
+   */
   silence () {
     this.#isSilent = true
     for (const connection of this.#connections) connection.isDead = true

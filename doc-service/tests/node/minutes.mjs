@@ -88,7 +88,10 @@ await serve({
     return { list: onLine(links.ben), id: ana.url().split('/').at(-1) }
   },
 
-  /** Ben has embedded the cells. They track the spreadsheet, but only for users who can read it. */
+  /**
+   * Ben has embedded a range. It updates with the spreadsheet, but only for users who have read access to the
+   * spreadsheet.
+   */
   async seeCells () {
     await editor(ana).getByRole('cell', { name: '41' }).waitFor()
     await fill('B1', '=6*7')
@@ -134,7 +137,7 @@ await serve({
     await button(ana, 'Comments').click()
     await ana.getByText('Of which day?').waitFor()
     await look(ana, 'minutes-comments')
-    // The printout has the data loaded when printing starts, even though the reading view was never shown.
+    // The embedded data is already loaded when printing starts, even though the reading view was never shown.
     await fill('A1', 'brushes')
     await ana.evaluate(() => { window.print = () => { window.paper = document.querySelector('.preview').textContent } })
     await press(ana, 'Control+p')

@@ -1,5 +1,5 @@
-// The web app offline. It needs a secure context, so Ana connects via `127.0.0.1`, under a proxy's path. The
-// proxy can simulate an outage or a new app version.
+// Tests the web app's offline mode. It requires a secure context, so Ana connects via `127.0.0.1`, through a
+// proxy with a path prefix. The proxy can simulate an outage or a new app version.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -79,8 +79,8 @@ await serve({
   },
 
   /**
-   * Another user has since filled B1, deleted the cake row, and inserted one at the top. Two tabs have the
-   * edits.
+   * In the meantime, another user has filled in B1, deleted the "cake" row, and inserted a row at the top.
+   * The offline edits are loaded in two tabs.
    */
   async comeBack () {
     const other = await context.newPage()
@@ -95,7 +95,8 @@ await serve({
     await other.getByRole('button', { name: 'Restore “newer”' }).click()
     await shows(ana, 'B2', 'newer')
     await other.close()
-    // Until the user dismisses the banner, a new tab reports them again and sends nothing.
+    // Until the user dismisses the banner, a new tab reports the rejected edits again but does not resend
+    // them.
     await ana.reload()
     await banner.getByText('A900: far').waitFor()
     assert.doesNotMatch(await status(ana).textContent(), /unsaved/)
@@ -112,7 +113,8 @@ await serve({
     const isBusy = once(proxy, 'held')
     await ana.evaluate(() => { fetch('../assets/held').catch(() => {}) })
     const [held] = await isBusy
-    // `update` joins a check in progress, which may have fetched the old script.
+    // `update` reuses any update check that is already in progress, and that check may have fetched the old
+    // script.
     await until('the new worker is found', () => ana.evaluate(async () => {
       const { installing, waiting } = await (await navigator.serviceWorker.ready).update()
       return (installing ?? waiting) !== null
@@ -121,7 +123,7 @@ await serve({
     await ana.locator('script[src*=app-new]').waitFor({ state: 'attached' })
     await saved(ana)
     held.end()
-    // Chromium may miss the old worker becoming idle. DevTools makes it check again.
+    // Chromium may not detect that the old worker has become idle. Use DevTools to force another check.
     const tools = await context.newCDPSession(ana)
     await tools.send('ServiceWorker.enable')
     await until('the old files are gone', async () => {

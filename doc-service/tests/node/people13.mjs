@@ -23,7 +23,7 @@ export const makePeople13 = (Y, random) => {
   }
 }
 
-/** Returns a type, or one that is nested in it. */
+/** Returns the given shared type or one of its nested types. */
 function somewhere (Y, random, type) {
   while (!random.chance(3)) {
     const nested = []

@@ -1,5 +1,5 @@
-// Chromium scenario for the owner of a document to which a guest has added other roots. See `chromium.mjs`
-// for the requests.
+// Chromium scenario in which the owner opens a document after a guest has added extra Yjs roots to it. See
+// `chromium.mjs` for the requests.
 //
 //   node roots.mjs HOST:PORT
 

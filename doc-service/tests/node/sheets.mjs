@@ -16,7 +16,7 @@ const bothShow = (name, text) => Promise.all([ana, ben].map(page => shows(page, 
 const bar = page => page.getByRole('textbox', { name: 'Formula bar' })
 
 const requests = {
-  /** Both type concurrently, using only the keyboard. Formulas update. */
+  /** Both users type concurrently, using only the keyboard, and formulas are recalculated. */
   async typeTogether () {
     for (const page of [ana, ben]) {
       await page.goto(ADDRESS)
@@ -92,7 +92,7 @@ const requests = {
       const text = await clipboard()
       return text === '1,234.50\tpaint' || text
     })
-    // The menu does the same, even though the page cannot read the clipboard.
+    // Copying and pasting also work from the menu, even though the page cannot read the clipboard.
     await cell(ana, 'B1').click({ button: 'right' })
     await ana.getByRole('menuitem', { name: 'Copy' }).click()
     await until('the clipboard has the cell', async () => await clipboard() === '84')
@@ -117,7 +117,10 @@ const requests = {
     await until('the found cell has the focus', () => cell(ana, 'B2').evaluate(cell => document.activeElement === cell))
   },
 
-  /** Toolbar formatting applies for everyone. An arrow key crosses a merged cell in one step. */
+  /**
+   * Formatting applied from the toolbar is visible to all users. An arrow key moves past a merged cell in one
+   * step.
+   */
   async format () {
     await goTo(ana, 'H1')
     await ana.keyboard.type('5\n')
@@ -150,8 +153,8 @@ const requests = {
     await ana.keyboard.press('Shift+ArrowDown')
     await ana.keyboard.press('Control+d')
     await bothShow('F2', '83')
-    // A long number is rounded to fit its cell. Typed input is stored, even if the cell already displayed the
-    // same.
+    // A long number is rounded to fit its cell. Typed input is stored even if it matches the text that the
+    // cell already displayed.
     await goTo(ana, 'G10')
     await ana.keyboard.type('=10/3\n=ISNUMBER(G12)\n\'7\n')
     await until('digits are shown', async () => /^3\.3+$/.test(await cell(ana, 'G10').textContent()))
@@ -162,8 +165,8 @@ const requests = {
   },
 
   /**
-   * Editing a formula outlines its cells, and arrow keys select references. Cells have names, notes and
-   * lists.
+   * Editing a formula highlights the referenced cells, and arrow keys select references. Also covers named
+   * ranges, notes and dropdown lists.
    */
   async useCellTools () {
     await goTo(ana, 'H1')
@@ -234,7 +237,7 @@ const requests = {
     await bothShow('A3', '42')
   },
 
-  /** A formula being edited tracks its cells too. */
+  /** References in a formula that is being edited are adjusted when their cells move. */
   async followFormula () {
     await goTo(ben, 'J9')
     await ben.keyboard.type('10\n20\n30\n=SUM(J9:J1')
@@ -242,7 +245,7 @@ const requests = {
     await cell(ana, 'A8').click({ button: 'right' })
     await ana.getByRole('menuitem', { name: 'Insert rows above' }).click()
     await bothShow('J12', '30')
-    // A reference does not change until it is complete.
+    // A reference is not adjusted until the user has finished typing it.
     await ben.keyboard.type('1)')
     await until('the formula has followed', async () => (await bar(ben).inputValue()) === '=SUM(J10:J12)')
     await ben.keyboard.press('Enter')
@@ -254,7 +257,10 @@ const requests = {
     await ana.keyboard.press('Control+z')
   },
 
-  /** A chart shows everyone's values. The keyboard moves and deletes it, and undo restores it. */
+  /**
+   * A chart reflects edits from all users. It can be moved and deleted with the keyboard, and restored with
+   * undo.
+   */
   async drawChart () {
     await goTo(ana, 'K1')
     await ana.keyboard.type('Tea\nMilk\n')
@@ -333,7 +339,7 @@ const requests = {
     await ana.getByText('2 of 3 rows').waitFor()
     await cell(ana, 'E12').waitFor({ state: 'detached' })
     await shows(ben, 'E12', 'Ben')
-    // The service is killed next, and sorts are not resent.
+    // Wait until the sort is saved, because the next step kills the service and sort commands are not resent.
     await saved(ana)
   },
 
@@ -359,7 +365,7 @@ const requests = {
     await saved(ana)
     await bothShow('C1', 'offline')
     await bothShow('A1', '43')
-    // Her personal filter is still active.
+    // Ana's personal filter is still active.
     await ana.getByText('2 of 3 rows').waitFor()
     await cell(ana, 'E12').waitFor({ state: 'detached' })
     await ana.getByRole('button', { name: 'Show all rows' }).click()

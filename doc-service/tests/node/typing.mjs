@@ -2,7 +2,7 @@
 //
 //   node typing.mjs HOST:PORT
 //
-// Service messages are held back while she types, so no step depends on machine speed.
+// Messages from the service are held back while the user types, so that no step depends on machine speed.
 
 import assert from 'node:assert/strict'
 import { cell, goTo, shows } from './cells.mjs'
@@ -11,7 +11,7 @@ import { accessible, faults, person, saved, serve, text, until } from './chromiu
 const ana = await person('Ana')
 const devtools = await ana.context().newCDPSession(ana)
 
-/** Held-back deliveries, or `null` when passing through. */
+/** Messages that are being held back, or `null` if messages are delivered immediately. */
 let held = null
 let connection
 await ana.routeWebSocket(/./, socket => {
@@ -28,8 +28,8 @@ async function unanswered (work) {
 }
 
 /**
- * Runs a function with the page's one-second timers paused. `started()` returns a function that fires those
- * started so far.
+ * Runs a function with the page's one-second timers paused. `started()` returns a function that fires the
+ * timers started so far.
  */
 async function withoutSeconds (work) {
   const clock = await ana.evaluateHandle(() => {
@@ -55,7 +55,7 @@ async function withoutSeconds (work) {
   })
 }
 
-/** Types text, and presses the keys in `<>`. */
+/** Types text. Key names enclosed in `<>` are sent as key presses. */
 async function keys (script) {
   for (const [at, part] of script.split(/[<>]/).entries()) {
     if (at % 2 === 0) await ana.keyboard.type(part)
@@ -63,7 +63,7 @@ async function keys (script) {
   }
 }
 
-/** Simulates an input method: several candidates, then commits the last. */
+/** Simulates an input method that shows several candidates and then commits the last one. */
 async function compose (...texts) {
   for (const text of texts) await devtools.send('Input.imeSetComposition', { text, selectionStart: text.length, selectionEnd: text.length })
   await devtools.send('Input.insertText', { text: texts.at(-1) })
@@ -112,7 +112,7 @@ const requests = {
     await reads('one two\n日本! more?')
   },
 
-  /** After a toolbar action, the next word goes inside the formatting. */
+  /** After a toolbar action, the next word typed has the selected formatting. */
   async formatText () {
     const tool = name => ana.getByRole('toolbar').getByRole('button', { name, exact: true }).click()
     for (const [wanted, ...steps] of [
@@ -165,7 +165,7 @@ const requests = {
       await keys('<End>+1<Enter>')
     })
     await show({ A2: '33' })
-    // After these keys, only the service knows the content.
+    // After these keystrokes, the cell's content must be fetched from the service.
     await ahead('<ArrowUp><Shift+ArrowRight><Control+r><ArrowRight><F2>0<ArrowLeft>0<Enter>')
     await show({ B2: '102' })
     await unanswered(async () => {
@@ -247,7 +247,7 @@ const requests = {
     await show({ A1: '10', A2: '33', E1: '日本' })
   },
 
-  /** A rejection only stays in the banner if its own command was pending for a second. */
+  /** A rejection message only stays in the banner if the rejected command had been pending for a second. */
   async refuse () {
     const banner = ana.locator('.missing li', { hasText: 'G2: =1)' })
     await goTo(ana, 'G1')

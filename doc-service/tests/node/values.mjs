@@ -36,13 +36,16 @@ export function value (random, inJson = false, depth = 0) {
   return random.pick(kinds)()
 }
 
-/** Returns a value for an array. Yjs allows undefined and BigInt there only inside other values. */
+/**
+ * Returns a random array element. In arrays, Yjs only allows undefined and BigInt when they are nested inside
+ * other values.
+ */
 export function element (random) {
   const one = value(random)
   return one === undefined || typeof one === 'bigint' ? [one] : one
 }
 
-/** Returns formats as editors set them. */
+/** Returns formatting attributes like those that editors set. */
 export const formats = random => ({
   [random.pick(['bold', 'link', 'color', 'comment'])]:
     random.pick([true, null, '#ff0000', 12.5, { href: 'https://example.org', target: null }, value(random, true)])

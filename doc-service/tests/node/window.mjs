@@ -17,7 +17,7 @@ const requests = {
     })
   },
 
-  /** Both type their own words concurrently. */
+  /** Both users type different words concurrently. */
   async typeText ({ typed }) {
     await each((page, at) => page.keyboard.type(typed[at], { delay: 12 }))
     await each(saved)

@@ -10,18 +10,18 @@ use crate::support::http::request;
 use crate::support::team;
 use crate::support::yjs::Yjs;
 
-/// Maximum bytes transferred on the first visit to a document. The goal is 300 KiB; the rest allows for
-/// repeated requests.
+/// Maximum number of bytes transferred on the first visit to a document. The target is 300 KiB, plus a margin
+/// for repeated requests.
 const FIRST_LOAD_BYTES_MAX: u64 = 310 * 1024;
 
-/// The web app cannot tell how many nodes there are, and idle nodes would use CPU time for the whole
-/// scenario.
+/// Uses a single node, because the node count makes no difference to the web app and idle nodes would consume
+/// CPU time throughout the scenario.
 fn single_node() -> ServiceFixture {
     ServiceFixture::on(Cluster::ours(1, 0), &[])
 }
 
-/// Creates a document, then enough newer ones to push it off the list. Those are copied inside the node,
-/// which is much faster than a thousand requests.
+/// Creates a document, then enough newer documents to push it off the list. The newer documents are created
+/// by copying keys on the node, which is much faster than making a thousand requests.
 fn bury_document(stage: &ServiceFixture, title: &str) {
     for (id, title) in [("old", title), ("newer", "Newer")] {
         let body = json!({ "kind": "text", "id": id, "title": title });
@@ -58,7 +58,7 @@ fn users_edit_document_together_in_the_browser() {
     ask("writeOffline", json!({}));
     stage.service.start();
     let merged = ask("merged", json!({}));
-    // API clients read what users see.
+    // The API returns the same content that users see.
     let read = request(&stage.service, "GET", &format!("/documents/{id}?format=text"), None);
     assert_eq!(json!(read.body), merged);
 
@@ -114,7 +114,7 @@ fn keystrokes_are_not_lost_or_misplaced_while_service_stalls() {
 }
 
 #[test]
-fn web_app_opens_offline_and_clears_data_when_access_ends() {
+fn web_app_opens_offline_and_clears_data_when_access_is_lost() {
     let (stage, admin) = team::stage(&[]);
     let does = |request: &str, body: Value| {
         let answer = admin.try_request(request, body);

@@ -45,7 +45,7 @@ elif writer == "pandas":
 else:
     import xlsxwriter
 
-    # Uses the 1904 date system. Noon is still half a day.
+    # Uses the 1904 date system, in which noon is still stored as 0.5.
     book = xlsxwriter.Workbook(file, {"date_1904": True})
     first = book.add_worksheet("Prices & more")
     first.merge_range("D1:E2", "")

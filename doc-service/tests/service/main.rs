@@ -1,8 +1,8 @@
 //! Tests the document service as a process, with unmodified clients, on real clusters.
 //!
-//! Most tests run on our own nodes. Those where a Redis 7 Cluster could behave differently run there as well.
-//! Coverage is end to end: Yjs client edits, *saved*, snapshots, SIGKILL, HTTP, `docs:control`, RESP client
-//! messages, two services, and a full disk.
+//! Most tests run against our own nodes. Tests for which a Redis 7 Cluster could behave differently run
+//! against Redis as well. Coverage is end to end: Yjs client edits, *saved* acknowledgments, snapshots,
+//! SIGKILL, HTTP, `docs:control`, RESP client messages, two services, and a full disk.
 //!
 //! Each directory covers one topic. [`support`] has the shared helpers.
 

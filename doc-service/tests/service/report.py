@@ -30,7 +30,7 @@ if command == "write":
     chart("F20", [1, 2], type="column", subtype="stacked")
     chart("F40", [2], type="line")
     sheet.conditional_format("A2:A3", {"type": "cell", "criteria": "==", "value": "$D$1", "format": red})
-    # Documents cannot store this.
+    # RustiDocs spreadsheets do not support this validation rule.
     sheet.data_validation("E2:E3", {"validate": "list", "source": "=A2:B2"})
     book.close()
 else:

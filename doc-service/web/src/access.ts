@@ -10,7 +10,10 @@ const EVERYTHING: Access = { role: 'admin', name: null, expires: null, links: fa
 /** Roles, least privileged first. */
 const ROLES: AccessRole[] = ['read', 'comment', 'write', 'admin']
 
-/** Documents whose new token was compared with older ones. Once per page load is enough. */
+/**
+ * Documents whose new token has already been compared with the stored tokens. This is only needed once per
+ * page load.
+ */
 const compared = new Set<string>()
 
 /** Fetches the user's permissions for a document or the list. Tries each token once. */
@@ -24,7 +27,7 @@ export async function access(document = ''): Promise<Access> {
       useToken(document, token, tokens.slice(0, at))
       if (isOnlyInTab(document, token) && !compared.has(document)) {
         compared.add(document)
-        // On failure, decide on the next visit.
+        // If this fails, the tokens are compared again on the next visit.
         void storeBestToken(document, token, rights.role, tokens.slice(at + 1)).catch(() => {})
       }
       return rights
@@ -38,8 +41,8 @@ export async function access(document = ''): Promise<Access> {
 }
 
 /**
- * Persists a new token for later visits. It stays tab-local if the user would otherwise lose their list
- * access or a higher role on the document.
+ * Persists a new token for later visits. If persisting it would cost the user their access to the document
+ * list or a higher role on the document, the token is only used in this tab.
  */
 async function storeBestToken(document: string, token: string, role: AccessRole, others: string[]): Promise<void> {
   for (const other of others) {

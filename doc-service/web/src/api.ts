@@ -20,13 +20,13 @@ export class RequestError extends Error {
 
 /** Time-to-first-byte limits in milliseconds. */
 export const WAIT_MS = {
-  /** For reads that are retried automatically. */
+  /** Timeout for reads that are retried automatically. */
   read: SILENCE_S_MAX * 1_000,
-  /** For writes. */
+  /** Timeout for writes. */
   change: 15_000,
-  /** For a search or a full document. The service times out first. */
+  /** Timeout for searches and for loading a full document. Longer than the service's own timeout. */
   work: 35_000,
-  /** For uploads and exports. The service times out first. */
+  /** Timeout for uploads and exports. Longer than the service's own timeout. */
   file: 150_000,
 }
 
@@ -43,7 +43,8 @@ interface Options {
 const polls = new Set<AbortController>()
 
 /**
- * Aborts polls once the service is back. On a dead connection they would otherwise run until their timeout.
+ * Aborts pending polls once the service is reachable again. Otherwise, polls on a dead connection would hang
+ * until they time out.
  */
 export function abortPolls(): void {
   for (const poll of polls) poll.abort()
@@ -108,7 +109,10 @@ async function send(
   throw new RequestError(answer.status, await reason(answer))
 }
 
-/** Reads a complete response. Once started, it does not time out as long as data keeps arriving. */
+/**
+ * Reads a complete response. Once the response has started, there is no timeout as long as data keeps
+ * arriving.
+ */
 async function exchange(address: string, options: RequestInit, wait: number, isPoll: boolean): Promise<ApiResponse> {
   const stop = new AbortController()
   if (isPoll) polls.add(stop)

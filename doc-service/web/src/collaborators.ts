@@ -6,10 +6,10 @@ import { createUser, type User, userKey } from './user'
 
 /** Another client that has the document open. */
 export interface Peer {
-  /** Its Yjs client id. */
+  /** The peer's Yjs client id. */
   client: number
   person: User
-  /** Its full awareness state. */
+  /** The peer's full awareness state. */
   state: Record<string, unknown>
 }
 
@@ -53,6 +53,6 @@ function freeColor(wanted: string, taken: Set<string>, said: Set<string>): strin
   if (!taken.has(wanted)) return wanted
   const start = Math.max(0, PALETTE.indexOf(wanted))
   const free = [...PALETTE.slice(start), ...PALETTE.slice(0, start)].filter(color => !taken.has(color))
-  // Prefer unclaimed colors, so that nobody else has to switch.
+  // Prefer unused colors, so that no other user's color has to change.
   return free.find(color => !said.has(color)) ?? free[0] ?? wanted
 }

@@ -68,7 +68,7 @@ export async function hasEdits(): Promise<boolean> {
 
 /** Removes all edits, so that they are not sent on behalf of this browser's next user. */
 export async function deleteEdits(): Promise<void> {
-  // If access is denied, nothing was stored.
+  // If the browser denies access to storage, there is nothing to delete.
   await Promise.allSettled([textEdits, sheetEdits].map(async edits => await edits.change(store => store.clear())))
   for (const name of [HAS_EDITS, HAS_SHEET_EDITS]) setStored(name, null)
 }

@@ -43,7 +43,9 @@ export function openFolder(): void {
 const openErrorHandler = (name: string) => (error: Error) =>
   openDialog(messages.files.notOpened(name), [h('p', {}, error.message)])
 
-/** Imports a file as text documents and shows them. Asks first if anything would be lost. */
+/**
+ * Imports a file as text documents and shows them. Asks for confirmation first if any content would be lost.
+ */
 async function createDocuments(name: string, file: Blob, shownName = name): Promise<void> {
   const send = async (lossless: boolean): Promise<Partial<ImportedDocument>> => {
     const made = await upload<Partial<ImportedDocument>>(`/files?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
@@ -56,7 +58,9 @@ async function createDocuments(name: string, file: Blob, shownName = name): Prom
     openDialog(messages.files.openQuestion(shownName), lossWarnings(losses), { label: messages.files.open, run })
 }
 
-/** Imports a file and opens the document, first showing the user what is lost. */
+/**
+ * Imports a file and opens the document, after telling the user about any content that cannot be imported.
+ */
 async function create(file: File, form: Partial<CsvDialect>): Promise<void> {
   const query = new URLSearchParams({ title: file.name.replace(/\.\w+$/, ''), locale: locale(), ...form })
   const { id, not_kept: losses } = await upload<ImportedDocument>(`/files?${query.toString()}`, file)
@@ -69,7 +73,8 @@ async function create(file: File, form: Partial<CsvDialect>): Promise<void> {
 async function openText(file: File): Promise<void> {
   const fetchPreview = async (form: Partial<CsvDialect>): Promise<Preview> => {
     const query = new URLSearchParams({ preview: 'true', locale: locale(), ...form })
-    // A prefix is enough. It is longer than the service reads, so the service finds a line ending.
+    // The preview only needs the start of the file. Upload more than the service reads, so that it can find a
+    // line ending.
     return await upload<Preview>(`/files?${query.toString()}`, file.slice(0, 200_000))
   }
   const first = await fetchPreview({})
@@ -145,7 +150,8 @@ export async function saveFile({ id, title }: DocumentInfo, format: Format): Pro
   const shown = ['bundle', 'html', 'docx'].includes(format) ? `&locale=${locale()}` : ''
   try {
     const { content, notKept: losses } = await requestFile(`${documentPath(id)}?format=${format}${only}${shown}`, id)
-    // Markdown is zipped with its images. Plain text and code have the extension in their title.
+    // Markdown is zipped together with its images. For plain text and code, the title already includes the
+    // file extension.
     const ending = content.type === 'application/zip' ? 'zip' : format === 'bundle' ? 'md' : format
     const run = async (): Promise<void> =>
       save(content, content.type.startsWith('text/plain') ? title : `${title.replace(/\.md$/, '')}.${ending}`)

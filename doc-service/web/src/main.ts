@@ -6,7 +6,8 @@
 // - `history/`: versions and the trash. `share/`, `team/`: access, members, and signing in.
 // - `session.ts`: the current user and the document status.
 // - `api.ts`, `access.ts`, `tokens.ts`: service requests and permissions.
-// - `address.ts`, `socket.ts`, `reachability.ts`: service URLs, and connections that may silently die.
+// - `address.ts`, `socket.ts`, `reachability.ts`: service URLs, and handling of connections that fail
+//   silently.
 // - `offline/`: the service worker and offline copies. `database.ts`: unsaved edits.
 // - `ui/`: document-independent components, such as type-ahead.
 // - `generated/`: HTTP types and constants, generated from the Rust code.

@@ -1,4 +1,4 @@
-// Waits for an unresponsive service.
+// Waits for an unresponsive service to become reachable again.
 
 import { LIST_PATH } from './address'
 import { SILENCE_S_MAX } from './generated/constants'
@@ -9,8 +9,8 @@ const ASK_EVERY_MS = 1_000
 let waiting: Promise<void> | undefined
 
 /**
- * Resolves when the service responds. Probes do not wait for each other, because the browser may send one on
- * a stale connection that hangs forever.
+ * Resolves when the service responds. Each probe is sent without waiting for the previous one, because the
+ * browser may send a probe over a stale connection that hangs forever.
  */
 export async function reachable(): Promise<void> {
   waiting ??= new Promise<void>(resolve => {
@@ -21,7 +21,7 @@ export async function reachable(): Promise<void> {
       // Browsers serialize requests for the same URL unless caching is disabled.
       void fetch(LIST_PATH, { method: 'HEAD', cache: 'no-store', signal }).then(
         ({ status }) => {
-          // A proxy returns these while the service is down.
+          // A proxy returns these status codes while the service is down.
           if (status >= 500) return
           clearInterval(timer)
           resolve()

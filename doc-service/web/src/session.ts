@@ -13,7 +13,7 @@ export const readOnlyMessage = (role: AccessRole): string => (role === 'comment'
 
 /** The status of an open document, displayed by `document/status.ts`. */
 export interface Status {
-  /** `ended`: the service closed it permanently; see `reason`. */
+  /** `ended` means that the service closed the connection permanently. See `reason`. */
   connection: 'connecting' | 'online' | 'offline' | 'ended'
   /** Number of this page's changes that are not *saved* (on disk and on a replica) yet. */
   unsaved: number
@@ -40,7 +40,7 @@ export interface Session {
   /** The user's name. It can change while the document is open. */
   readonly name: string
   readonly color: string
-  /** The account and the browser: see `User`. */
+  /** Identifies the account and the browser. See `User`. */
   readonly id: string | undefined
   readonly device: string
   /** True if the name comes from the token and cannot be changed. */

@@ -12,10 +12,10 @@ const PART = 127
 /** Close code for a connection lost without a close frame (RFC 6455). */
 const LOST = 1006
 
-/** Maximum timeout for the first frame, on a network too slow for earlier attempts. */
+/** Upper limit on the timeout for the first frame, for slow networks where earlier attempts timed out. */
 const CONNECT_S_MAX = 30
 
-/** Consecutive attempts that received no frame. */
+/** Number of consecutive connection attempts that received no frames. */
 let failed = 0
 
 /** The subset of `WebSocket` used by y-websocket and spreadsheets. It connects to a URL with `pulse=1`. */

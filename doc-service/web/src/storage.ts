@@ -11,11 +11,11 @@ export type StorageArea = 'localStorage' | 'sessionStorage'
  */
 export const STORAGE_NAME = `rustidocs${ROOT}`
 
-/** Set while the database may contain edits, so that the list can skip checking. */
+/** Set while the database may contain edits. If it is not set, the document list skips checking for them. */
 export const HAS_EDITS = 'edits'
 export const HAS_SHEET_EDITS = 'sheet-edits'
 
-/** Caches some documents' last known comments for offline use. */
+/** Storage key for the most recently loaded comments of some documents, cached for offline use. */
 export const THREADS = 'threads'
 
 /** Returns the value stored under a key, or `null`. */

@@ -8,10 +8,15 @@ import { getStored, type StorageArea, setStored } from './storage'
 
 const STORE = 'tokens'
 
-/** Maximum stored tokens. The oldest are evicted first, but never the workspace token. */
+/**
+ * Maximum number of stored tokens. The oldest are evicted first, but the workspace token is never evicted.
+ */
 const TOKENS_MAX = 200
 
-/** Three base64url parts, the last a signature of at least 32 bytes. No heading looks like this. */
+/**
+ * Matches three base64url segments, the last of which is a signature of at least 32 bytes. This distinguishes
+ * a token from a heading anchor.
+ */
 const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]{43,}$/
 
 /** Placeholder for a member session, whose token is in a cookie that scripts cannot read. */
@@ -33,7 +38,7 @@ class Store {
   }
 
   change(edit: (tokens: Tokens) => void): void {
-    // Another tab may have changed them.
+    // Another tab may have changed the stored tokens.
     if (this.isKept) this.tokens = this.read()
     edit(this.tokens)
     this.isKept = setStored(STORE, JSON.stringify(Object.fromEntries(this.tokens)), this.place)
@@ -56,7 +61,8 @@ const ofBrowser = new Store('localStorage')
 const accepted: Tokens = new Map()
 
 /**
- * Strips the token from the page URL so that it is not copied along with it. Returns true if there was one.
+ * Removes the token from the page URL so that copying the URL does not leak it. Returns true if the URL
+ * contained a token.
  */
 export function consumeUrlToken(): boolean {
   const token = location.hash.slice(1)
@@ -78,7 +84,10 @@ export function tokenFor(document = ''): string | null {
   return accepted.get(document) ?? tokensFor(document)[0] ?? null
 }
 
-/** Switches to an accepted token, and discards this document's rejected higher-priority ones. */
+/**
+ * Switches to a token that the service has accepted, and discards any higher-priority tokens for this
+ * document that were rejected.
+ */
 export function useToken(document: string, token: string, refused: string[]): void {
   accepted.set(document, token)
   for (const store of [ofTab, ofBrowser]) {

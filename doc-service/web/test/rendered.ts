@@ -1,8 +1,11 @@
-// Renders Markdown with the Read view, into just enough of a DOM to print its structure.
+// Renders Markdown with Preview, into just enough of a DOM to print its structure.
 
 import { Preview } from '../src/text/preview'
 
-/** Elements that have no counterpart in the exports' events. Tight lists have no paragraphs there. */
+/**
+ * Elements that have no counterpart in the parser events used for export, where tight lists contain no
+ * paragraphs.
+ */
 const TRANSPARENT = new Set(['article', 'div', 'span', 'label', 'thead', 'tbody', 'p'])
 
 class Element {
@@ -12,6 +15,7 @@ class Element {
   addEventListener = () => {}
   removeAttribute = () => {}
   normalize = () => {}
+  scrollTop = 0
   setAttribute = (name: string, value: string) => Object.assign(this.attributes, { [name]: value })
   append = (...children: Element[]) => this.children.push(...children)
   replaceChildren = (...children: Element[]) => Object.assign(this, { children })

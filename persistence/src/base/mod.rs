@@ -1,10 +1,11 @@
-//! A range's base: the entries and the cut of each of its slots.
+//! A range's base file: the entries of each slot, and the log offset at which the slot was dumped (its cut
+//! offset).
 //!
 //! # Layout
 //!
-//! - [`writer`]: writes a base, slot by slot.
-//! - [`reader`]: restores a base.
-//! - [`new`]: a new base that replaces the earlier files.
+//! - [`writer`]: writes a base file, one slot at a time.
+//! - [`reader`]: loads a base file.
+//! - [`new`]: creates a base file that replaces the earlier files.
 
 pub(crate) mod new;
 pub(crate) mod reader;

@@ -1,4 +1,4 @@
-//! A new base, the increment file created with it, and the manifest that lists both.
+//! Creates a new base file, its incremental file, and the manifest that lists both.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,42 +21,43 @@ use crate::state::Core;
 pub struct RewriteReport {
     /// The range, 0 to 15.
     pub range: usize,
-    /// Entries in the new base.
+    /// Number of entries in the new base file.
     pub entries: u64,
-    /// Size of the new base in bytes.
+    /// Size of the new base file in bytes.
     pub base_bytes: u64,
     /// Total size of the removed files in bytes.
     pub freed_bytes: u64,
 }
 
-/// A base being written; a range has at most one. Dropping it before installation removes its file.
+/// A base file that is being written. A range has at most one at a time. The file is removed if this is
+/// dropped before it is installed.
 #[derive(Debug)]
-pub(crate) struct NewBase {
+pub(crate) struct PendingBase {
     pub(crate) core: Arc<Core>,
     pub(crate) base: BaseWriter,
     folder: RangeDir,
-    /// The number in the base and increment file names.
+    /// The sequence number in the names of the base file and the incremental file.
     number: u64,
     /// The previous manifest.
     older: Manifest,
     installed: bool,
 }
 
-impl NewBase {
-    /// Creates both files and installs a new manifest, which `manifest` builds from the old one and the file
-    /// number. If it returns `None`, no base can be created now. The caller must switch the writer to the
-    /// increment.
+impl PendingBase {
+    /// Creates both files and installs a new manifest, which `manifest` builds from the old manifest and the
+    /// file number. If the callback returns `None`, a base file cannot be created at this time. The caller
+    /// must switch the writer to the new incremental file.
     pub(crate) fn create(
         core: &Arc<Core>,
         range: usize,
         manifest: impl FnOnce(&Manifest, u64) -> Option<Manifest>,
-    ) -> Result<(NewBase, LogFile), Error> {
+    ) -> Result<(PendingBase, LogFile), Error> {
         core.poison.check()?;
         let state = core.ranges.get(range).ok_or(Error::NoSuchRange { range })?;
         if state.rewriting.swap(true, Ordering::AcqRel) {
             return Err(Error::RewriteRunning { range });
         }
-        let made = NewBase::prepare(core, state, range, manifest);
+        let made = PendingBase::prepare(core, state, range, manifest);
         if made.is_err() {
             state.finish_rewrite(Some(Instant::now()));
         }
@@ -68,12 +69,13 @@ impl NewBase {
         state: &Range,
         range: usize,
         manifest: impl FnOnce(&Manifest, u64) -> Option<Manifest>,
-    ) -> Result<(NewBase, LogFile), Error> {
+    ) -> Result<(PendingBase, LogFile), Error> {
         let folder = core.layout.range(range);
         let mut old = state.manifest.lock();
         let number = old.next_number();
         let next = manifest(&old, number).ok_or(Error::RewriteRunning { range })?;
-        // Create the base first: once a manifest lists the increment, the writer must switch to it.
+        // Create the base file first, because once the manifest lists the incremental file, the writer must
+        // switch to it.
         let base = BaseWriter::create(&folder.base(number), range, number)?;
         let log = LogFile::create(&folder.log(number), number)?;
         match next.install(&folder) {
@@ -88,7 +90,7 @@ impl NewBase {
             }
         }
         let older = std::mem::replace(&mut *old, next);
-        Ok((NewBase { core: Arc::clone(core), base, folder, number, older, installed: false }, log))
+        Ok((PendingBase { core: Arc::clone(core), base, folder, number, older, installed: false }, log))
     }
 
     pub(crate) fn number(&self) -> u64 {
@@ -103,7 +105,8 @@ impl NewBase {
         &self.core.ranges[self.folder.range]
     }
 
-    /// Installs a manifest that lists the base and everything logged since, then removes the older files.
+    /// Installs a manifest that lists the new base file and the subsequent log files, then removes the older
+    /// files.
     pub(crate) fn install(&mut self, written: FinishedBase) -> Result<RewriteReport, Error> {
         let core = Arc::clone(&self.core);
         let state = &core.ranges[self.folder.range];
@@ -152,7 +155,7 @@ impl NewBase {
     }
 }
 
-impl Drop for NewBase {
+impl Drop for PendingBase {
     fn drop(&mut self) {
         if !self.installed {
             self.state().finish_rewrite(Some(Instant::now()));

@@ -1,4 +1,5 @@
-//! Restores a base. A base is never truncated: any deviation from what was written is corruption.
+//! Loads a base file. Base files are never truncated during recovery: any difference from what was written is
+//! treated as corruption.
 
 use std::io::{ErrorKind, Read};
 use std::path::Path;
@@ -13,20 +14,20 @@ use crate::layout::RangeDir;
 use crate::record::{CUTS_SLOT, Items};
 use crate::record_reader::{NextRecord, RecordReader};
 
-/// The cut of each slot in a range: the log stream offset at which it was dumped.
+/// The cut offset of each slot in a range, which is the log offset at which the slot was dumped.
 #[derive(Debug)]
-pub(crate) struct Cuts {
+pub(crate) struct CutOffsets {
     first_slot: usize,
     cuts: Vec<u64>,
 }
 
-impl Cuts {
-    /// Cuts for a range without a base: every effect is replayed.
-    pub(crate) fn none(range: usize) -> Cuts {
-        Cuts { first_slot: range * SLOTS_PER_RANGE, cuts: vec![0; SLOTS_PER_RANGE] }
+impl CutOffsets {
+    /// Returns the cut offsets for a range that has no base file, so that the entire log is replayed.
+    pub(crate) fn none(range: usize) -> CutOffsets {
+        CutOffsets { first_slot: range * SLOTS_PER_RANGE, cuts: vec![0; SLOTS_PER_RANGE] }
     }
 
-    /// Returns true if the base already includes this slot's effect at this position.
+    /// Returns true if the base file already includes the slot's mutation at this log position.
     #[inline]
     pub(crate) fn cover(&self, slot: Slot, position: u64) -> bool {
         position < self.cuts[slot.index() - self.first_slot]
@@ -37,16 +38,17 @@ impl Cuts {
     }
 }
 
-/// Calls `each` for every entry in the base with this number and byte length, and returns the cuts.
+/// Calls `each` for every entry in the base file with the given number and size in bytes, and returns the cut
+/// offsets.
 pub(crate) fn restore(
     folder: &RangeDir,
     number: u64,
     length: u64,
     mut each: impl FnMut(Slot, &[u8]) -> Result<(), String>,
-) -> Result<Cuts, Error> {
+) -> Result<CutOffsets, Error> {
     let path = folder.base(number);
     let mut reader = open(folder, &path, number, length)?;
-    let mut table: Option<Cuts> = None;
+    let mut table: Option<CutOffsets> = None;
     loop {
         let (at, payload) = match reader.next()? {
             NextRecord::Record { at, payload, .. } => (at, payload),
@@ -65,7 +67,7 @@ pub(crate) fn restore(
             if item.slot == CUTS_SLOT {
                 let cuts = decode_cuts(item.bytes).filter(|cuts| cuts.len() == SLOTS_PER_RANGE);
                 let cuts = cuts.ok_or_else(|| Error::damaged(&path, at, "the cut table is incomplete"))?;
-                table = Some(Cuts { first_slot: folder.range * SLOTS_PER_RANGE, cuts });
+                table = Some(CutOffsets { first_slot: folder.range * SLOTS_PER_RANGE, cuts });
                 continue;
             }
             let slot = Slot::new(item.slot).filter(|slot| slot.range() == folder.range).ok_or_else(|| {

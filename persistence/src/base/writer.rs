@@ -1,4 +1,4 @@
-//! Writes a base, slot by slot.
+//! Writes a base file, one slot at a time.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -11,9 +11,9 @@ use crate::disk;
 use crate::error::{Error, IoContext};
 use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::record::{CUTS_SLOT, seal};
-use crate::record_buffer::{BadItem, RecordBuffer};
+use crate::record_buffer::{InvalidRecordItem, RecordBuffer};
 
-/// A base being written. Dropping it before [`BaseWriter::finish`] removes its file.
+/// A base file that is being written. Dropping it before [`BaseWriter::finish`] removes the file.
 #[derive(Debug)]
 pub(crate) struct BaseWriter {
     file: File,
@@ -21,14 +21,14 @@ pub(crate) struct BaseWriter {
     first_slot: u16,
     records: RecordBuffer,
     taken: Vec<u8>,
-    /// The cut of each dumped slot.
+    /// The log offset at which each slot was dumped.
     cuts: Vec<Option<u64>>,
     bad: Option<u16>,
     entries: u64,
     finished: bool,
 }
 
-/// A complete base. Its data is durable, but not yet its directory entry.
+/// A fully written base file. Its data is durable, but its directory entry has not been synced yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FinishedBase {
     /// File size in bytes.
@@ -75,7 +75,7 @@ impl BaseWriter {
         if self.records.len() >= RECORD_BYTES_TARGET { self.flush() } else { Ok(()) }
     }
 
-    /// Writes the cut table and waits until everything is durable.
+    /// Writes the table of cut offsets and waits until all data is durable.
     pub(crate) fn finish(&mut self) -> Result<FinishedBase, Error> {
         let mut table = Vec::with_capacity(SLOTS_PER_RANGE * 8);
         for (slot, cut) in (self.first_slot..).zip(&self.cuts) {
@@ -88,7 +88,7 @@ impl BaseWriter {
         Ok(FinishedBase { length: HEADER_BYTES as u64 + self.records.end(), entries: self.entries })
     }
 
-    /// The highest cut so far.
+    /// Returns the highest log offset at which a slot has been dumped so far.
     pub(crate) fn highest_cut(&self) -> u64 {
         self.cuts.iter().flatten().copied().max().unwrap_or_default()
     }
@@ -99,7 +99,7 @@ impl BaseWriter {
     }
 
     fn push(&mut self, slot: u16, encode: impl FnOnce(&mut Vec<u8>)) {
-        if let Err(BadItem) = self.records.push(slot, encode) {
+        if let Err(InvalidRecordItem) = self.records.push(slot, encode) {
             self.bad.get_or_insert(slot);
         }
     }

@@ -16,16 +16,17 @@ pub(super) const FIRST_RECORD: u64 = 2 * PAGE_BYTES as u64;
 /// Offset difference between consecutive passes for the same file position.
 const PASS_STRIDE: u64 = 4 * 1024 * 1024;
 
-/// Size in bytes of a piece's header: its increment number and its position in that increment.
+/// Size in bytes of a [`JournalChunk`] header, which holds an incremental file's number and a position in
+/// that file.
 const PIECE_HEADER_BYTES: usize = 16;
 
-/// A chunk of an increment file, stored in the journal.
+/// A chunk of an incremental file, stored in the journal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct JournalPiece<'a> {
+pub(super) struct JournalChunk<'a> {
     pub(super) range: usize,
     /// The number in the file name.
     pub(super) number: u64,
-    /// Start position in the increment's file.
+    /// Start position in the incremental file.
     pub(super) at: u64,
     pub(super) bytes: &'a [u8],
 }
@@ -39,14 +40,14 @@ pub(super) enum JournalError {
     Version(u16),
 }
 
-impl<'a> JournalPiece<'a> {
-    /// Encoded size in bytes of a piece with this much data.
+impl<'a> JournalChunk<'a> {
+    /// Returns the encoded size in bytes of a chunk with the given data length.
     pub(super) fn encoded_len(bytes: u64) -> u64 {
         (ITEM_HEADER_BYTES + PIECE_HEADER_BYTES) as u64 + bytes
     }
 
-    /// Appends a zero-filled piece and returns its data's position in the record. The piece must fit in a
-    /// journal.
+    /// Appends a zero-filled chunk and returns the position of its data in the record. The chunk must fit in
+    /// a journal.
     pub(super) fn begin(record: &mut Vec<u8>, range: usize, number: u64, stretch: &Range<u64>) -> usize {
         let bytes = (stretch.end - stretch.start) as usize;
         record.extend_from_slice(&(range as u16).to_le_bytes());
@@ -58,13 +59,13 @@ impl<'a> JournalPiece<'a> {
         room
     }
 
-    fn decode(slot: u16, item: &'a [u8]) -> Option<JournalPiece<'a>> {
+    fn decode(slot: u16, item: &'a [u8]) -> Option<JournalChunk<'a>> {
         let range = Some(usize::from(slot)).filter(|range| *range < RANGES)?;
         let (number, rest) = item.split_first_chunk()?;
         let (at, bytes) = rest.split_first_chunk()?;
         let (number, at) = (u64::from_le_bytes(*number), u64::from_le_bytes(*at));
         at.checked_add(bytes.len() as u64)?;
-        Some(JournalPiece { range, number, at, bytes })
+        Some(JournalChunk { range, number, at, bytes })
     }
 }
 
@@ -78,7 +79,8 @@ pub(super) fn offset_at(pass: u64, at: u64) -> u64 {
     (pass * PASS_STRIDE).wrapping_add(at)
 }
 
-/// On-disk length of a record whose pieces total this many bytes, or `None` if it fits in no journal.
+/// Returns the on-disk length of a record whose chunks total this many bytes, or `None` if it is too large
+/// for any journal.
 pub(super) fn record_len(pieces: u64) -> Option<u64> {
     let length = (RECORD_HEADER_BYTES as u64 + pieces).next_multiple_of(PAGE_BYTES as u64);
     (length <= JOURNAL_BYTES_MAX as u64).then_some(length)
@@ -96,16 +98,16 @@ pub(super) fn end_record(record: &mut Vec<u8>, length: u64) {
     record.resize(length as usize, 0);
 }
 
-/// Returns the last pass's pieces in the order they became durable. A torn final record is skipped, since it
-/// was never reported as durable.
-pub(super) fn pieces(journal: &[u8]) -> Result<Vec<JournalPiece<'_>>, JournalError> {
+/// Returns the chunks written since the journal was last reset, in the order they became durable. A torn
+/// final record is skipped, since it was never reported as durable.
+pub(super) fn pieces(journal: &[u8]) -> Result<Vec<JournalChunk<'_>>, JournalError> {
     let pass = last_pass(journal)?;
     let (mut pieces, mut at) = (Vec::new(), FIRST_RECORD as usize);
     while let Some((offset, payload)) = record(journal, at)
         && offset == offset_at(pass, at as u64)
     {
         for item in Items::new(payload) {
-            let piece = item.ok().and_then(|item| JournalPiece::decode(item.slot, item.bytes));
+            let piece = item.ok().and_then(|item| JournalChunk::decode(item.slot, item.bytes));
             pieces.push(
                 piece.ok_or(JournalError::Damaged(at as u64, "the record contains no increment data"))?,
             );
@@ -120,15 +122,16 @@ pub(super) fn pieces(journal: &[u8]) -> Result<Vec<JournalPiece<'_>>, JournalErr
     Ok(pieces)
 }
 
-/// Returns the pieces of all valid records, from any pass. Increments are append-only, so all are correct.
-pub(super) fn all_pieces(journal: &[u8]) -> Vec<JournalPiece<'_>> {
+/// Returns the chunks of all valid records, including those from earlier passes. Incremental files are
+/// append-only, so old chunks are still correct.
+pub(super) fn all_pieces(journal: &[u8]) -> Vec<JournalChunk<'_>> {
     let (mut pieces, mut at) = (Vec::new(), FIRST_RECORD as usize);
     while at < journal.len() {
         let payload = record(journal, at).map_or(&[][..], |(_, payload)| payload);
         pieces.extend(
             Items::new(payload)
                 .map_while(Result::ok)
-                .filter_map(|it| JournalPiece::decode(it.slot, it.bytes)),
+                .filter_map(|it| JournalChunk::decode(it.slot, it.bytes)),
         );
         at += (RECORD_HEADER_BYTES + payload.len()).next_multiple_of(PAGE_BYTES);
     }
@@ -185,12 +188,12 @@ mod tests {
             .encode()
     }
 
-    /// Builds a single-piece record.
+    /// Builds a record that contains a single chunk.
     fn record_of(pass: u64, at: u64, bytes: &[u8]) -> Vec<u8> {
-        let pieces = JournalPiece::encoded_len(bytes.len() as u64);
+        let pieces = JournalChunk::encoded_len(bytes.len() as u64);
         let mut record = Vec::new();
         begin_record(&mut record, offset_at(pass, at), pieces);
-        let room = JournalPiece::begin(&mut record, 3, 7, &(at..at + bytes.len() as u64));
+        let room = JournalChunk::begin(&mut record, 3, 7, &(at..at + bytes.len() as u64));
         record[room..].copy_from_slice(bytes);
         end_record(&mut record, record_len(pieces).unwrap());
         record

@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //!
-//! - [`format`]: the file format. [`redo`]: replays the journal into the increments after a crash.
+//! - [`format`]: the file format. [`redo`]: replays the journal into the incremental files after a crash.
 
 mod format;
 pub(crate) mod redo;
@@ -22,13 +22,14 @@ use crate::error::{Error, IoContext};
 use crate::header::{Header, HeaderKind};
 use crate::layout::StoreLayout;
 use crate::log::LogFile;
-use format::{FIRST_RECORD, JournalPiece, PAGE_BYTES};
+use format::{FIRST_RECORD, JournalChunk, PAGE_BYTES};
 
 /// Initial and maximum size in bytes. The simulation uses a small journal so that it fills up.
 const LENGTH_MIN: usize = if cfg!(feature = "sim") { 32 * 1024 } else { JOURNAL_BYTES_MIN };
 const LENGTH_MAX: usize = if cfg!(feature = "sim") { 4 * LENGTH_MIN } else { JOURNAL_BYTES_MAX };
 
-/// Bytes of zeros written and synced at a time, so that fsyncs with waiters can run in between.
+/// Number of zero bytes to write and sync at a time, so that fsyncs that callers are waiting for can run in
+/// between.
 const ZEROS_BYTES: usize = 1024 * 1024;
 
 /// The journal of a running store.
@@ -43,14 +44,14 @@ pub(crate) struct Journal {
     pass: u64,
     /// File position of the next record.
     at: u64,
-    /// Increment files with data that is durable only in the journal. The references are weak: a file with no
-    /// other references is already durable, and closing a removed file here would block until the file system
-    /// frees its space (0.2 s for 20 MB).
+    /// Incremental files with data that is durable only in the journal. The references are weak because a
+    /// file with no other references is already durable, and closing a removed file here would block until
+    /// the file system frees its space (0.2 s for 20 MB).
     behind: Vec<Weak<LogFile>>,
     /// Buffer for the next record.
     record: Vec<u8>,
-    /// A larger journal being prepared in the background, to replace this one when full. If that fails,
-    /// nothing is received and the size is unchanged.
+    /// Receives a larger journal that is being prepared in the background to replace this one when it fills
+    /// up. If preparation fails, nothing is received and the journal keeps its current size.
     longer: Option<Receiver<Journal>>,
 }
 
@@ -126,8 +127,9 @@ impl Journal {
         self.longer = Some(longer);
     }
 
-    /// Makes the written data of these increments durable. Each is paired with its range. Does nothing and
-    /// returns `false` if the journal is full. Calls `tell` after writing the record, before the fsync.
+    /// Makes the data written to these incremental files durable. Each file is paired with its range. Does
+    /// nothing and returns `false` if the journal is full. Calls `tell` after writing the record and before
+    /// the fsync.
     pub(crate) fn commit(
         &mut self,
         logs: &[(usize, Arc<LogFile>)],
@@ -140,7 +142,7 @@ impl Journal {
             return Ok(true);
         }
         let bytes =
-            pieces().map(|(_, _, stretch)| JournalPiece::encoded_len(stretch.end - stretch.start)).sum();
+            pieces().map(|(_, _, stretch)| JournalChunk::encoded_len(stretch.end - stretch.start)).sum();
         let Some(length) = format::record_len(bytes).filter(|length| self.at + length <= self.length) else {
             self.grow();
             return Ok(false);
@@ -148,7 +150,7 @@ impl Journal {
         self.record.clear();
         format::begin_record(&mut self.record, format::offset_at(self.pass, self.at), bytes);
         for (range, log, stretch) in pieces() {
-            let room = JournalPiece::begin(&mut self.record, *range, log.number, stretch);
+            let room = JournalChunk::begin(&mut self.record, *range, log.number, stretch);
             log.read(&mut self.record[room..], stretch.start)?;
         }
         format::end_record(&mut self.record, length);
@@ -168,13 +170,13 @@ impl Journal {
         Ok(true)
     }
 
-    /// Increment files that need an fsync before the journal can be reset.
+    /// Returns the incremental files that must be synced before the journal can be reset.
     pub(crate) fn unsynced_increments(&self) -> Vec<Arc<LogFile>> {
         self.behind.iter().filter_map(Weak::upgrade).collect()
     }
 
-    /// Resets the journal, switching to a larger file if one is ready. All its contents must be durable in
-    /// the increments.
+    /// Resets the journal, switching to a larger file if one is ready. All of its data must already be
+    /// durable in the incremental files.
     pub(crate) fn reset(&mut self) -> Result<(), Error> {
         if let Some(longer) = self.longer.as_ref().and_then(|longer| longer.try_recv().ok()) {
             *self = longer.install()?;
@@ -186,7 +188,7 @@ impl Journal {
         self.write_header()
     }
 
-    /// Removes the journal. All its contents must be durable in the increments.
+    /// Removes the journal. All of its data must already be durable in the incremental files.
     pub(crate) fn remove(mut self) -> Result<(), Error> {
         if let Some(longer) = self.longer.take().and_then(|longer| longer.recv().ok()) {
             disk::remove(&longer.path)?;
@@ -194,7 +196,8 @@ impl Journal {
         disk::remove(&self.path)
     }
 
-    /// Writes this pass's header to one of the two header positions. The other keeps the previous pass's.
+    /// Writes the current pass's header to one of the two header positions. The other position retains the
+    /// header of the previous pass.
     fn write_header(&mut self) -> Result<(), Error> {
         let start = format::offset_at(self.pass, FIRST_RECORD);
         let header = Header { kind: HeaderKind::Journal, range: 0, number: self.pass, start };
@@ -239,7 +242,7 @@ mod tests {
         // Simulate a failure to create a larger journal.
         journal.longer = Some(sync_channel(1).1);
         let log = Arc::new(LogFile::create(&folder.path().join("log.1"), 1).unwrap());
-        // The increment's first and last byte in the on-disk journal, if any.
+        // The first and last byte of the incremental file that are stored in the on-disk journal, if any.
         let holds = || {
             let bytes = rustidocs_runtime::fs::read(layout.journal()).unwrap();
             let pieces = format::pieces(&bytes).unwrap();

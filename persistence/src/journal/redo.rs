@@ -1,4 +1,4 @@
-//! Replays the journal into the increment files after a crash.
+//! Replays the journal into the incremental files after a crash.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 
-use super::format::{JournalError, JournalPiece, all_pieces, pieces};
+use super::format::{JournalChunk, JournalError, all_pieces, pieces};
 use crate::disk;
 use crate::error::{Error, IoContext};
 use crate::header::VERSION;
@@ -15,7 +15,8 @@ use crate::layout::StoreLayout;
 use crate::manifest::Manifest;
 use crate::recovery::salvage::back_up_file;
 
-/// Writes every piece to its increment, syncs the increments, and removes the journal. Idempotent.
+/// Writes every journal chunk to its incremental file, syncs those files, and removes the journal. This
+/// operation is idempotent.
 ///
 /// # Errors
 /// [`Error::Damaged`], [`Error::Version`], [`Error::Io`]: the journal is unchanged.
@@ -52,8 +53,9 @@ pub(crate) fn redo(layout: &StoreLayout) -> Result<(), Error> {
     remove_if_exists(layout, true)
 }
 
-/// Writes every readable piece to its increment, overwriting existing data, and removes the journal. Keeps a
-/// copy next to each increment. Any remaining corruption is detected when the increment is read.
+/// Writes every readable journal chunk to its incremental file, overwriting existing data, and removes the
+/// journal. Keeps a backup next to each incremental file. Any remaining corruption is detected when the file
+/// is read.
 pub(crate) fn redo_all(layout: &StoreLayout) -> Result<(), Error> {
     let journal = fs::read(layout.journal()).io_context("cannot read", &layout.journal())?;
     let mut pieces = all_pieces(&journal);
@@ -61,7 +63,7 @@ pub(crate) fn redo_all(layout: &StoreLayout) -> Result<(), Error> {
     for pieces in pieces.chunk_by(|a, b| (a.range, a.number) == (b.range, b.number)) {
         let path = layout.range(pieces[0].range).log(pieces[0].number);
         let file = match OpenOptions::new().write(true).open(&path) {
-            // Its range has since been rewritten, or is corrupt anyway.
+            // The chunk's range has since been rewritten, or is already corrupt.
             Err(error) if error.kind() == ErrorKind::NotFound => continue,
             opened => opened.io_context("cannot open for writing", &path)?,
         };
@@ -85,7 +87,7 @@ fn remove_if_exists(layout: &StoreLayout, finished: bool) -> Result<(), Error> {
     }
 }
 
-/// The increment files that have data in the journal, opened lazily.
+/// The incremental files that have data in the journal, opened lazily.
 struct Increments<'a> {
     layout: &'a StoreLayout,
     manifests: BTreeMap<usize, Manifest>,
@@ -95,14 +97,14 @@ struct Increments<'a> {
 struct Increment {
     file: File,
     path: PathBuf,
-    /// File size in bytes, including the pieces checked so far.
+    /// File size in bytes, including the journal chunks checked so far.
     end: u64,
 }
 
 impl Increments<'_> {
-    /// Returns true if the increment lacks the piece's data. Bytes lost in a crash are missing or read as
-    /// zeros.
-    fn is_missing(&mut self, piece: &JournalPiece<'_>) -> Result<bool, Error> {
+    /// Returns true if the incremental file does not contain the chunk's data. Bytes lost in a crash are
+    /// either missing or read as zeros.
+    fn is_missing(&mut self, piece: &JournalChunk<'_>) -> Result<bool, Error> {
         let Some(increment) = self.open(piece)? else { return Ok(false) };
         let length = increment.file.metadata().io_context("cannot stat", &increment.path)?.len();
         if piece.at > increment.end {
@@ -123,14 +125,14 @@ impl Increments<'_> {
         }
     }
 
-    fn write(&mut self, piece: &JournalPiece<'_>) -> Result<(), Error> {
+    fn write(&mut self, piece: &JournalChunk<'_>) -> Result<(), Error> {
         let Some(increment) = self.open(piece)? else { return Ok(()) };
         increment.file.write_all_at(piece.bytes, piece.at).io_context("cannot write", &increment.path)
     }
 
-    /// Opens a piece's increment. Returns `None` if the manifest no longer lists it because its range was
-    /// rewritten or resynced.
-    fn open(&mut self, piece: &JournalPiece<'_>) -> Result<Option<&mut Increment>, Error> {
+    /// Opens the incremental file that a chunk belongs to. Returns `None` if the manifest no longer lists the
+    /// file because its range was rewritten or resynced.
+    fn open(&mut self, piece: &JournalChunk<'_>) -> Result<Option<&mut Increment>, Error> {
         let folder = self.layout.range(piece.range);
         let manifest = match self.manifests.entry(piece.range) {
             Entry::Occupied(read) => read.into_mut(),

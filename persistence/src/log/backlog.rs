@@ -1,7 +1,8 @@
-//! Reads pieces of several logs for a replica, in an order that keeps the parts of a write together.
+//! Reads sections of several logs for a replica, in an order that keeps the parts of a multi-slot write
+//! together.
 
-use super::piece::LogPiece;
-use crate::dependency::{Dependency, RequiredEnds};
+use super::piece::LogChunk;
+use crate::dependency::{Dependency, RequiredOffsets};
 use crate::error::Error;
 
 /// The records that a replica is missing, across all ranges.
@@ -10,19 +11,19 @@ use crate::error::Error;
 /// much more than one generation.
 #[derive(Debug, Default)]
 pub struct Backlog {
-    /// Pieces with records remaining.
+    /// The log sections that still have unread records.
     sources: Vec<Source>,
-    required: RequiredEnds,
+    required: RequiredOffsets,
 }
 
 #[derive(Debug)]
 struct Source {
     range: usize,
-    piece: LogPiece,
+    piece: LogChunk,
     /// The next record and its offset.
     record: Vec<u8>,
     offset: u64,
-    /// The order of its dependency, if it has one.
+    /// The ordering key of the record's dependency, if it has one.
     order: Option<u64>,
 }
 
@@ -38,12 +39,12 @@ impl Source {
 }
 
 impl Backlog {
-    /// Adds a range's piece, starting at `offset`.
+    /// Adds a range's [`LogChunk`], starting at `offset`.
     ///
     /// # Errors
     ///
-    /// Same as [`LogPiece::read`].
-    pub fn add(&mut self, range: usize, offset: u64, piece: LogPiece) -> Result<(), Error> {
+    /// Same as [`LogChunk::read`].
+    pub fn add(&mut self, range: usize, offset: u64, piece: LogChunk) -> Result<(), Error> {
         let mut source = Source { range, piece, record: Vec::new(), offset, order: None };
         if source.advance()? {
             self.sources.push(source);
@@ -56,7 +57,7 @@ impl Backlog {
     ///
     /// # Errors
     ///
-    /// Same as [`LogPiece::read`].
+    /// Same as [`LogChunk::read`].
     pub fn read(&mut self, into: &mut Vec<u8>, bytes: usize) -> Result<Option<usize>, Error> {
         into.clear();
         let Some(index) = self.next_source() else { return Ok(None) };
@@ -69,14 +70,16 @@ impl Backlog {
                 self.sources.remove(index);
                 return Ok(Some(range));
             }
-            // A record with a dependency begins a run, so the replica can apply everything before it.
+            // A record with a dependency starts a new batch, so that the replica can apply all preceding
+            // records.
             if into.len() >= bytes || source.order.is_some() || self.next_source() != Some(index) {
                 return Ok(Some(range));
             }
         }
     }
 
-    /// Picks the next record: one the replica is waiting for, else one without a dependency, else the oldest.
+    /// Selects the next record. Prefers a record that the replica is waiting for, then a record without a
+    /// dependency, and finally the oldest record.
     fn next_source(&self) -> Option<usize> {
         let rank = |source: &Source| (self.required.is_met(source.range, source.offset), source.order);
         (0..self.sources.len()).min_by_key(|index| rank(&self.sources[*index]))

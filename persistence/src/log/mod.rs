@@ -2,10 +2,10 @@
 //!
 //! # Layout
 //!
-//! - [`pending`]: effects queued for the writer.
-//! - [`writer`]: writes the pending effects of all ranges.
-//! - [`reader`]: reads increments in order. [`tail`]: distinguishes a torn tail from corruption.
-//! - [`rewrite`]: compacts a log into a base. [`piece`]: reads a piece of the log for a replica.
+//! - [`pending`]: mutations queued for the writer.
+//! - [`writer`]: writes the pending mutations of all ranges.
+//! - [`reader`]: reads incremental files in order. [`tail`]: distinguishes a torn write from corruption.
+//! - [`rewrite`]: compacts a log into a base file. [`piece`]: reads a section of the log for a replica.
 //!   [`backlog`]: merges the pieces of all ranges.
 
 pub(crate) mod backlog;
@@ -28,12 +28,12 @@ use shared::limits::{JOURNAL_RECORD_BYTES_MAX, WRITEBACK_BYTES};
 use crate::disk;
 use crate::error::{Error, IoContext};
 
-/// An increment file that is open for appending.
+/// An incremental file that is open for appending.
 #[derive(Debug)]
 pub(crate) struct LogFile {
     pub(crate) file: File,
     pub(crate) path: PathBuf,
-    /// The number in its name.
+    /// The sequence number in the file name.
     pub(crate) number: u64,
     /// Trailing bytes that are in the journal but not yet in the file.
     tail: Mutex<Vec<u8>>,
@@ -48,13 +48,14 @@ pub(crate) struct LogFile {
 }
 
 impl LogFile {
-    /// Creates an empty increment. Its directory entry is not durable yet.
+    /// Creates an empty incremental file. Its directory entry is not durable yet.
     pub(crate) fn create(path: &Path, number: u64) -> Result<LogFile, Error> {
         let file = OpenOptions::new().read(true).append(true).create_new(true).open(path);
         Ok(LogFile::new(file.io_context("cannot create", path)?, path, number, 0))
     }
 
-    /// Opens an existing increment of this length. It must be synced before any append.
+    /// Opens an existing incremental file with the given length. The file must be synced before anything is
+    /// appended.
     pub(crate) fn open(path: &Path, number: u64, length: u64) -> Result<LogFile, Error> {
         let file = OpenOptions::new().read(true).append(true).open(path);
         Ok(LogFile::new(file.io_context("cannot open for writing", path)?, path, number, length))

@@ -1,4 +1,4 @@
-//! A range's effects queued for the writer.
+//! A range's pending mutations, queued for the writer.
 
 use std::sync::Arc;
 
@@ -9,22 +9,22 @@ use super::LogFile;
 use crate::dependency::DEPENDENCY_BYTES;
 use crate::generation::{AppendOutcome, Generation};
 use crate::record::DEPENDENCY_SLOT;
-use crate::record_buffer::{BadItem, RecordBuffer};
+use crate::record_buffer::{InvalidRecordItem, RecordBuffer};
 
 #[derive(Debug)]
 pub(crate) struct PendingRecords {
     records: RecordBuffer,
-    /// Generation of the next batch of effects that the writer takes.
+    /// The generation of the next batch that the writer will take.
     generation: Generation,
-    /// Increment files that the writer must switch to, in order. Almost always empty, and never more than
-    /// one.
+    /// Incremental files that the writer must switch to, in order. The list is almost always empty and never
+    /// has more than one element.
     next_logs: Vec<NextLog>,
     /// Position of the dependency in the records, if they include part of a multi-slot write. The writer
     /// fills it in.
     dependency: Option<usize>,
 }
 
-/// An increment file that the writer must switch to.
+/// An incremental file that the writer must switch to.
 #[derive(Debug)]
 pub(crate) struct NextLog {
     pub(crate) log: Arc<LogFile>,
@@ -45,7 +45,7 @@ impl PendingRecords {
         &mut self,
         slot: Slot,
         encode: impl FnOnce(&mut Vec<u8>),
-    ) -> Result<AppendOutcome, BadItem> {
+    ) -> Result<AppendOutcome, InvalidRecordItem> {
         self.records.push(slot.number(), encode)?;
         Ok(AppendOutcome {
             generation: self.generation,
@@ -53,8 +53,12 @@ impl PendingRecords {
         })
     }
 
-    /// Appends an effect that is part of a multi-slot write.
-    pub(crate) fn append_part(&mut self, slot: Slot, effect: &[u8]) -> Result<AppendOutcome, BadItem> {
+    /// Appends a mutation that is part of a multi-slot write.
+    pub(crate) fn append_part(
+        &mut self,
+        slot: Slot,
+        effect: &[u8],
+    ) -> Result<AppendOutcome, InvalidRecordItem> {
         if self.dependency.is_none() {
             self.records.push(DEPENDENCY_SLOT, |bytes| bytes.extend_from_slice(&[0; DEPENDENCY_BYTES]))?;
             self.dependency = Some(self.records.len() - DEPENDENCY_BYTES);
@@ -80,8 +84,8 @@ impl PendingRecords {
         self.records.len()
     }
 
-    /// Asks the writer to switch to another increment. Returns the generation after which the switch is done.
-    /// If the log stream restarts, nothing may be appended until then.
+    /// Requests that the writer switch to another incremental file. Returns the generation after which the
+    /// switch is complete. If the log stream restarts, nothing may be appended until then.
     pub(crate) fn switch(&mut self, next: NextLog) -> Generation {
         if let Some(start) = next.restart {
             self.records = RecordBuffer::new(start);
@@ -91,8 +95,9 @@ impl PendingRecords {
         self.generation
     }
 
-    /// Moves the pending records, still without CRCs, to `into`, which must be empty. Later appends belong to
-    /// generation `next`. Returns the position of their dependency and the increments to switch to.
+    /// Moves the pending records, which have no CRCs yet, to `into`, which must be empty. Later appends
+    /// belong to generation `next`. Returns the position of the records' dependency and the incremental files
+    /// to switch to.
     pub(crate) fn take(&mut self, next: Generation, into: &mut Vec<u8>) -> (Option<usize>, Vec<NextLog>) {
         self.generation = next;
         if !self.records.is_empty() {

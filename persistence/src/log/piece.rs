@@ -1,4 +1,4 @@
-//! Reads a piece of a range's log stream, for a replica that has everything before it.
+//! Reads a section of a range's log stream for a replica that already has all earlier records.
 
 use std::io::Read;
 
@@ -11,22 +11,23 @@ use crate::manifest::Manifest;
 use crate::record::RECORD_HEADER_BYTES;
 use crate::record_reader::{NextRecord, RecordReader};
 
-/// A piece of the log stream, starting at a record. It stays readable after a rewrite removes its files.
+/// A section of the log stream that starts at a record boundary. It remains readable after a rewrite removes
+/// its files.
 #[derive(Debug)]
-pub struct LogPiece {
-    /// Increment readers in reverse order: the last is read first.
+pub struct LogChunk {
+    /// Readers for the incremental files, in reverse order: the last element is read first.
     readers: Vec<RecordReader>,
 }
 
-impl LogPiece {
-    /// Opens the piece from `from` to `until`, both record boundaries. Returns `None` if the increments start
-    /// after `from`, or if no record starts there.
+impl LogChunk {
+    /// Opens the log between `from` and `until`, which must both be record boundaries. Returns `None` if the
+    /// incremental files start after `from`, or if no record starts there.
     pub(crate) fn open(
         folder: &RangeDir,
         manifest: &Manifest,
         from: u64,
         until: u64,
-    ) -> Result<Option<LogPiece>, Error> {
+    ) -> Result<Option<LogChunk>, Error> {
         if from < manifest.start || manifest.receiving {
             return Ok(None);
         }
@@ -36,7 +37,7 @@ impl LogPiece {
             let mut file = File::open(&path).io_context("cannot open", &path)?;
             let mut raw = Vec::with_capacity(HEADER_BYTES);
             (&mut file).take(HEADER_BYTES as u64).read_to_end(&mut raw).io_context("cannot read", &path)?;
-            // An increment without a header is still empty.
+            // An incremental file without a header is still empty.
             let Ok(Header { start, .. }) = Header::decode(HeaderKind::Log, &raw) else { continue };
             if start >= until {
                 continue;
@@ -47,11 +48,11 @@ impl LogPiece {
             if from > start {
                 reader.skip_to(from)?;
                 readers.push(reader);
-                return Ok(Some(LogPiece { readers }));
+                return Ok(Some(LogChunk { readers }));
             }
             readers.push(reader);
             if from == start {
-                return Ok(Some(LogPiece { readers }));
+                return Ok(Some(LogChunk { readers }));
             }
         }
         Ok(None)

@@ -1,4 +1,4 @@
-//! Reads a range's increments in order. See FORMAT.md, "Recovery".
+//! Reads a range's incremental files in order. See FORMAT.md, "Recovery".
 
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use crate::manifest::Manifest;
 use crate::record::{DEPENDENCY_SLOT, Items, RECORD_HEADER_BYTES, RecordItem};
 use crate::record_reader::{NextRecord, RecordReader};
 
-/// An increment file as found on disk.
+/// An incremental file as found on disk.
 #[derive(Debug)]
 pub(crate) struct IncrementInfo {
     pub(crate) number: u64,
@@ -28,7 +28,7 @@ pub(crate) struct IncrementInfo {
     pub(crate) valid: u64,
 }
 
-/// The result of scanning a range's increments.
+/// The result of scanning a range's incremental files.
 #[derive(Debug)]
 pub(crate) struct LogScan {
     pub(crate) increments: Vec<IncrementInfo>,
@@ -49,7 +49,7 @@ impl LogScan {
 
 /// A log item.
 pub(crate) enum LogItem<'a> {
-    /// An effect, with its position in the log stream.
+    /// A mutation, with its position in the log stream.
     Effect { slot: Slot, position: u64, bytes: &'a [u8] },
     /// A dependency, with the offset of its record.
     Dependency { record: u64, dependency: Dependency },
@@ -102,18 +102,18 @@ fn find_increments(folder: &RangeDir, manifest: &Manifest) -> Result<Vec<Increme
     manifest.logs.iter().map(found).collect()
 }
 
-/// The position of an increment in the log stream.
+/// The position of an incremental file in the log stream.
 struct IncrementPosition<'a> {
     folder: &'a RangeDir,
-    /// The last non-empty increment before it, and its length.
+    /// The nearest preceding non-empty incremental file, and its length.
     before: Option<&'a (PathBuf, u64)>,
     /// Expected start offset.
     start: u64,
-    /// True if a later increment is non-empty.
+    /// True if a later incremental file is non-empty.
     followed: bool,
 }
 
-/// Reads one increment. Returns the end offset of its valid part.
+/// Reads one incremental file. Returns the offset at which its valid data ends.
 fn walk_one(
     position: &IncrementPosition<'_>,
     increment: &mut IncrementInfo,
@@ -157,7 +157,7 @@ fn walk_one(
 }
 
 impl IncrementPosition<'_> {
-    /// The increment's expected header.
+    /// Returns the expected header of the incremental file.
     fn expected_header(&self, increment: &IncrementInfo) -> Header {
         Header {
             kind: HeaderKind::Log,

@@ -1,5 +1,5 @@
-//! Compacts a log into a base without forking or pausing writes. FORMAT.md, "Rewriting a range", explains why
-//! this is correct.
+//! Compacts a log into a base file without forking or pausing writes. FORMAT.md, "Rewriting a range",
+//! explains why this is correct.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,7 +10,7 @@ use shared::slot::Slot;
 
 use super::pending::{NextLog, PendingRecords};
 use crate::base::SlotEntries;
-use crate::base::new::{NewBase, RewriteReport};
+use crate::base::new::{PendingBase, RewriteReport};
 use crate::base::writer::{BaseWriter, FinishedBase};
 use crate::error::Error;
 use crate::generation::Generation;
@@ -20,17 +20,17 @@ use crate::state::Core;
 /// An incremental rewrite of one range. Dropping it early leaves the store intact.
 #[derive(Debug)]
 pub struct Rewrite {
-    new: NewBase,
+    new: PendingBase,
     stage: Stage,
 }
 
 #[derive(Debug)]
 enum Stage {
-    /// Waiting for this generation to be written, which completes the switch to the new increment.
+    /// Waiting for this generation to be written, which completes the switch to the new incremental file.
     Switching(Generation),
     /// Dumping slots. Holds the index of the next one within the range.
     Dumping(usize),
-    /// Waiting for this generation to be durable. Until then, the log may end before the base.
+    /// Waiting for this generation to become durable. Until then, the base file may be ahead of the log.
     Syncing(Generation, FinishedBase),
     Done,
 }
@@ -42,7 +42,7 @@ pub enum RewriteStep {
     Working,
     /// The writer or the syncer must make progress first.
     Waiting,
-    /// The new base is installed.
+    /// The new base file has been installed.
     Done(RewriteReport),
 }
 
@@ -55,8 +55,8 @@ pub struct SlotDump<'a> {
 }
 
 impl<'a> SlotDump<'a> {
-    /// Starts the dump. The caller must hold the lock that orders this slot's writes until every entry is
-    /// pushed, so that the entries reflect exactly the effects appended so far.
+    /// Starts the dump. The caller must hold the slot's write lock until every entry has been pushed, so that
+    /// the entries reflect exactly the mutations appended so far.
     pub fn begin(self) -> SlotEntries<'a> {
         let cut = self.pending.lock().end();
         self.base.begin_slot(self.slot, cut)
@@ -65,8 +65,9 @@ impl<'a> SlotDump<'a> {
 
 impl Rewrite {
     pub(crate) fn begin(core: &Arc<Core>, range: usize) -> Result<Rewrite, Error> {
-        let (new, log) = NewBase::create(core, range, |old, number| {
-            // A range that is still being received is incomplete, but its base would count as complete.
+        let (new, log) = PendingBase::create(core, range, |old, number| {
+            // A range that is still being received is incomplete, but a base file written from it would be
+            // treated as complete.
             (!old.receiving).then(|| Manifest {
                 logs: old.logs.iter().copied().chain([number]).collect(),
                 reaches: core.ranges[range].durable_end.load(Ordering::Acquire),

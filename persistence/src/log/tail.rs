@@ -1,5 +1,5 @@
-//! Distinguishes a torn tail, which a crash fully explains, from corruption. See FORMAT.md, "What is a torn
-//! tail and what is damage".
+//! Distinguishes a torn write at the end of a log, which a crash can cause, from corruption. See FORMAT.md,
+//! "What is a torn tail and what is damage".
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ const SECTOR_BYTES: u64 = 512;
 /// Read size when scanning for a valid record.
 const SEARCH_BYTES: u64 = 256 * 1024;
 
-/// An increment with unexpected contents.
+/// An incremental file with unexpected contents.
 #[derive(Debug)]
 pub(crate) struct Tail<'a> {
     pub(crate) path: &'a Path,
@@ -24,12 +24,13 @@ pub(crate) struct Tail<'a> {
     pub(crate) length: u64,
     /// Log stream offset of the first byte after the header.
     pub(crate) start: u64,
-    /// True if a later increment is non-empty.
+    /// True if a later incremental file is non-empty.
     pub(crate) followed: bool,
 }
 
 impl Tail<'_> {
-    /// Returns an error unless a crash explains the unreadable header, which should equal `expected`.
+    /// Returns an error unless the unreadable header could have been caused by a crash. `expected` is the
+    /// correct header.
     pub(crate) fn check_torn_header(&self, expected: &[u8; HEADER_BYTES], what: &str) -> Result<(), Error> {
         // The header's last byte immediately precedes the first record.
         self.reject_if_valid_data_follows(0, HEADER_BYTES as u64 - 1, what)?;
@@ -40,7 +41,7 @@ impl Tail<'_> {
         Err(self.unexplained_damage(0, what))
     }
 
-    /// Returns an error unless a crash explains why no valid record begins at this byte.
+    /// Returns an error unless the invalid record at this position could have been caused by a crash.
     pub(crate) fn check_torn_record(&self, at: u64, what: &str) -> Result<(), Error> {
         self.reject_if_valid_data_follows(at, at, what)?;
         let header_end = self.length.min(at + RECORD_HEADER_BYTES as u64);

@@ -1,4 +1,4 @@
-//! Writes the pending effects of all ranges.
+//! Writes the pending mutations of all ranges.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -34,12 +34,12 @@ pub(crate) enum WriteMode {
     ToJournal,
 }
 
-/// A range's active increment.
+/// A range's active incremental file.
 #[derive(Debug)]
 pub(crate) struct Increment {
     pub(crate) log: Arc<LogFile>,
     pub(crate) number: u64,
-    /// Written end offset of the log stream.
+    /// The offset up to which the log stream has been written.
     pub(crate) end: u64,
     /// True if the header is written.
     pub(crate) has_header: bool,
@@ -69,7 +69,8 @@ impl LogWriter {
         let (mut dependencies, mut next_logs) = ([None; RANGES], Vec::new());
         let all_ranges = self.core.all_ranges.lock();
         self.core.poison.check()?;
-        // An append to a buffer not yet taken still belongs to `generation`, as recorded in that buffer.
+        // An append to a buffer that the writer has not drained yet still belongs to `generation`, as
+        // recorded in that buffer.
         let generation = Generation(self.core.open_generation.fetch_add(1, Ordering::AcqRel));
         for (range, (state, taken)) in self.core.ranges.iter().zip(&mut self.taken).enumerate() {
             let (dependency, logs) = state.pending.lock().take(Generation(generation.0 + 1), taken);
@@ -144,8 +145,8 @@ impl Increment {
         Ok(needs_header)
     }
 
-    /// Switches to another file. This one is synced before the first write to the next, which recovery relies
-    /// on.
+    /// Switches to another file. Recovery relies on the current file being synced before the first write to
+    /// the next one.
     fn switch(&mut self, next: NextLog) -> Result<(), Error> {
         self.log.sync()?;
         self.log = next.log;

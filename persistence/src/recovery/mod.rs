@@ -37,20 +37,20 @@ use crate::manifest::{Manifest, write_durably};
 use crate::store_id::StoreId;
 
 /// Receives a store's contents during recovery, from multiple threads. Within a range, calls are ordered and
-/// all base entries come first. There is no ordering across ranges.
+/// all base file entries come first. There is no ordering across ranges.
 pub trait Replay: Sync {
-    /// Restores a base entry, as pushed by a rewrite.
+    /// Restores a base file entry that was written during a rewrite.
     ///
     /// # Errors
     ///
     /// Returns a message if the entry is invalid, which aborts recovery.
     fn base_entry(&self, slot: Slot, entry: &[u8]) -> Result<(), String>;
 
-    /// Applies an effect, as it was appended.
+    /// Replays a mutation from the log, exactly as it was appended.
     ///
     /// # Errors
     ///
-    /// Returns a message if the effect is invalid, which aborts recovery.
+    /// Returns an error message if the mutation is invalid, which aborts recovery.
     fn effect(&self, slot: Slot, effect: &[u8]) -> Result<(), String>;
 }
 
@@ -69,12 +69,12 @@ impl Replay for () {
 #[derive(Debug)]
 pub(crate) struct RecoveredRange {
     pub(crate) manifest: Manifest,
-    /// The increment that new records are written to.
+    /// The incremental file that new records are written to.
     pub(crate) log: LogFile,
     pub(crate) has_header: bool,
     /// End of the log stream.
     pub(crate) end: u64,
-    /// Total size of all increments in bytes.
+    /// Total size of all incremental files in bytes.
     pub(crate) log_bytes: u64,
     pub(crate) report: RangeReport,
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::fs;
 
-use crate::base::reader::{Cuts, restore};
+use crate::base::reader::{CutOffsets, restore};
 use crate::dependency::{self, Dependency};
 use crate::disk;
 use crate::error::{Error, IoContext};
@@ -46,13 +46,13 @@ pub(super) fn scan(folder: RangeDir) -> Result<RecoveringRange, Error> {
     Ok(RecoveringRange { folder, manifest, walked, dependencies, report: RangeReport::default() })
 }
 
-/// Moves the log ends back to exclude writes torn by a crash. Does not modify any files.
+/// Lowers each log's end offset to exclude writes that a crash left incomplete. Does not modify any files.
 pub(super) fn drop_torn_writes(ranges: &mut [RecoveringRange]) {
-    // A range that is being received has no log that others could depend on.
+    // A range that is still being received has no log that other ranges could depend on.
     if ranges.iter().any(|range| range.manifest.receiving) {
         return;
     }
-    // A corrupt log's end is unknown, so no other log is truncated for it.
+    // The end offset of a corrupt log is unknown, so it must not cause other logs to be truncated.
     let end = |range: &RecoveringRange| if range.folder.stands_in { u64::MAX } else { range.walked.end };
     let ends: Offsets = std::array::from_fn(|range| end(&ranges[range]));
     let dependencies: Vec<_> = ranges.iter().map(|range| range.dependencies.as_slice()).collect();
@@ -69,7 +69,7 @@ pub(super) fn replay(range: &mut RecoveringRange, replay: &impl Replay) -> Resul
         return Ok(());
     }
     let cuts = match manifest.base {
-        None => Cuts::none(folder.range),
+        None => CutOffsets::none(folder.range),
         Some((number, length)) => {
             report.bytes += length;
             restore(folder, number, length, |slot, entry| {
@@ -103,7 +103,7 @@ pub(super) fn replay(range: &mut RecoveringRange, replay: &impl Replay) -> Resul
 
 /// Truncates a log's torn tail and syncs the rest, once every range is known to be good.
 pub(super) fn sync(range: &mut RecoveringRange, cut_torn: bool) -> Result<(), Error> {
-    // Go from last to first, so that the increments stay contiguous if a crash interrupts this.
+    // Iterate in reverse, so that the incremental files stay contiguous if a crash interrupts this loop.
     for found in range.walked.increments.iter().rev() {
         range.report.bytes += found.valid;
         if let Some(torn) = truncate_and_sync_log(found, cut_torn)? {
@@ -196,8 +196,8 @@ fn record_end(folder: &RangeDir, manifest: &mut Manifest, end: u64) -> Result<()
     Ok(())
 }
 
-/// Returns an error if the manifest is missing an increment. An increment is only written after a manifest
-/// lists it, so a newer one that is non-empty but unlisted was lost from the manifest.
+/// Returns an error if an incremental file is missing from the manifest. A file is written only after the
+/// manifest lists it, so a newer file that is non-empty but unlisted means that its manifest entry was lost.
 pub(super) fn reject_unlisted_increments(folder: &RangeDir, manifest: &Manifest) -> Result<(), Error> {
     for path in files(folder)? {
         if let RangeFileName::Log(number) = parse_file_name(&path)

@@ -25,18 +25,19 @@ pub struct Damage {
 /// How to handle corrupt ranges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RepairMode {
-    /// Leave them as is. Makes only lossless repairs that need no operator decision.
+    /// Leaves corrupt ranges unchanged, and makes only lossless repairs that do not require an operator's
+    /// decision.
     Lossless,
-    /// Mark them as not received, so that another copy resends them.
+    /// Marks corrupt ranges as not received, so that another node resends them.
     Receive,
-    /// Keep what is readable: each log up to its last good record.
+    /// Keeps the readable data by truncating each log after its last valid record.
     Cut,
 }
 
 /// The result of a repair.
 #[derive(Debug, Default)]
 pub struct RepairReport {
-    /// Operator-facing messages on what was done and lost.
+    /// Messages for the operator that describe the repairs and any data loss.
     pub notes: Vec<String>,
     /// The ranges that are still corrupt.
     pub left: Vec<Damage>,
@@ -68,7 +69,8 @@ pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
 }
 
 /// Repairs a store. The original of each changed file is kept next to it as `NAME.damaged-TIME`. If data may
-/// have been lost, the store gets a new id so that other nodes do not mistake it for the old copy.
+/// have been lost, the store is assigned a new id so that other nodes do not mistake it for the original
+/// store.
 ///
 /// # Errors
 ///
@@ -109,7 +111,8 @@ pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     write_id(&layout)?;
     let ranges: Vec<usize> = left.iter().filter_map(|damage| damage.range).collect();
     if remedy == RepairMode::Cut {
-        // After this, no other log depends on these logs' end offsets, and no replica has their bytes.
+        // After these steps, no other log depends on the end offsets of the corrupt logs, and no replica is
+        // assumed to have the same log data.
         recover(&layout.clone().with_skipped(&ranges), true, &())?;
         clear_history(&layout)?;
     }

@@ -17,11 +17,11 @@ pub struct RecoveryReport {
 /// Recovery results for one range.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RangeReport {
-    /// Entries restored from the base.
+    /// Number of entries restored from the base file.
     pub entries: u64,
-    /// Effects replayed.
+    /// Number of mutations replayed from the log.
     pub effects: u64,
-    /// Effects skipped because the base already includes them.
+    /// Number of mutations skipped because the base file already includes them.
     pub covered: u64,
     /// Bytes read.
     pub bytes: u64,
@@ -57,7 +57,7 @@ impl fmt::Display for RecoveryReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} entries and {} effects ({} more are in the bases) from {} bytes in {:.3} s",
+            "{} snapshot entries and {} logged writes ({} skipped as already applied) from {} bytes in {:.3} s",
             self.sum(|range| range.entries),
             self.sum(|range| range.effects),
             self.sum(|range| range.covered),

@@ -38,8 +38,8 @@ pub(super) fn mark_for_resync(folder: &RangeDir) -> Result<(), Error> {
     install(folder, &Manifest { logs: vec![number], receiving: true, ..Manifest::initial(folder.range) })
 }
 
-/// Keeps the base's good records, and the log up to the first corruption. Returns a description of what was
-/// lost.
+/// Keeps the valid records of the base file, and the log up to the first corrupt record. Returns a
+/// description of what was lost.
 pub(super) fn keep_readable(folder: &RangeDir) -> Result<String, Error> {
     let number = back_up_range(folder)?;
     let known =
@@ -64,7 +64,7 @@ pub(super) fn keep_readable(folder: &RangeDir) -> Result<String, Error> {
     } else if manifest.start > 0 {
         lost.push("everything written before their last rewrite".to_owned());
     }
-    // A new effect must not get a position that the base covers.
+    // New writes must not be assigned log positions that the base file already covers.
     if end < highest_cut || manifest.logs.is_empty() {
         end = end.max(highest_cut);
         LogFile::create(&folder.log(number + 1), number + 1)?;
@@ -114,7 +114,8 @@ fn guess_manifest(folder: &RangeDir) -> Result<Manifest, Error> {
         .iter()
         .find_map(|number| Header::decode(HeaderKind::Log, &read_headers(&folder.log(*number))?).ok());
     let start = header.map(|header| header.start).or(whole.map(|(_, cut)| cut)).unwrap_or(0);
-    // If the log starts at the very beginning, an incomplete base was simply never finished.
+    // If the log goes back to the start of the stream, an incomplete base file is just a leftover from an
+    // unfinished rewrite.
     let base = whole.map(|(base, _)| base).or(bases.first().copied().filter(|_| start > 0));
     Ok(Manifest { base, start, logs, ..Manifest::initial(folder.range) })
 }
@@ -144,7 +145,7 @@ fn truncate_log(folder: &RangeDir, manifest: &Manifest) -> Result<(u64, u64), Er
     }
 }
 
-/// Rewrites an unreadable header, taking the increment's start from its first record.
+/// Rewrites an unreadable header, deriving the incremental file's start offset from its first record.
 fn repair_header(folder: &RangeDir, number: u64) -> Result<bool, Error> {
     let path = folder.log(number);
     let head = read_headers(&path).filter(|head| Header::decode(HeaderKind::Log, head).is_err());
@@ -158,7 +159,7 @@ fn repair_header(folder: &RangeDir, number: u64) -> Result<bool, Error> {
     disk::sync_all(&log, &path).map(|()| true)
 }
 
-/// Writes a new base from the old one's good records.
+/// Writes a new base file from the valid records of the old one.
 fn salvage_base(
     folder: &RangeDir,
     (old, new): (u64, u64),
@@ -196,7 +197,8 @@ fn salvage_base(
     }
     let mut base = BaseWriter::create(&folder.base(new), folder.range, new)?;
     for ((index, slot), entries) in Slot::in_range(folder.range).enumerate().zip(entries) {
-        // Without its cut, it is unknown which effects an entry includes. None may be applied twice.
+        // Without the slot's cut offset, there is no way to tell which mutations an entry already includes,
+        // and a mutation must never be applied twice.
         let unknown = if entries.is_empty() { 0 } else { log_end };
         let mut of_slot =
             base.begin_slot(slot, cuts.as_ref().and_then(|it| it.get(index)).map_or(unknown, |it| *it));
@@ -206,7 +208,7 @@ fn salvage_base(
     Ok(base)
 }
 
-/// Returns the payload of a valid record at this position in a base.
+/// Returns the payload of the record at this position in a base file, if the record is valid.
 fn record(base: &[u8], at: usize) -> Option<&[u8]> {
     let (raw, rest) = base.get(at..)?.split_first_chunk::<RECORD_HEADER_BYTES>()?;
     let header = RecordHeader::decode(raw);
@@ -214,7 +216,7 @@ fn record(base: &[u8], at: usize) -> Option<&[u8]> {
     rest.get(..header.length as usize).filter(|payload| fits && crc_of(raw, payload) == header.crc)
 }
 
-/// Returns an increment's header and first record header, if the file is long enough.
+/// Returns an incremental file's header and its first record header, if the file is long enough.
 fn read_headers(path: &Path) -> Option<Vec<u8>> {
     let mut bytes =
         vec![0; (HEADER_BYTES + RECORD_HEADER_BYTES).min(length(path) as usize).max(HEADER_BYTES)];

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
 use std::path::PathBuf;
 
-use persistence::{Backlog, RequiredEnds, Rewrite, RewriteStep, Store};
+use persistence::{Backlog, RequiredOffsets, Rewrite, RewriteStep, Store};
 use proptest::prelude::*;
 use rustidocs_runtime::rng::Rng;
 use shared::limits::{RANGES, RECORD_BYTES_TARGET};
@@ -17,7 +17,7 @@ const SLOTS: [u16; 5] = [0, 1, 1_024, 5_120, 16_383];
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// One write, with an effect on each of these slots.
+    /// A single write that modifies each of these slots.
     Write(Vec<u16>),
     Written,
     Durable,
@@ -45,7 +45,7 @@ fn wait_written(store: &Store) {
     store.wait_written_blocking(store.generation()).unwrap();
 }
 
-/// Each range's active increment, as a relative path, with its length.
+/// Returns the relative path and length of each range's active incremental file.
 fn last_logs(folder: &TestDir) -> BTreeMap<PathBuf, u64> {
     let last = |range| {
         let range = PathBuf::from(format!("range-{range:02}"));
@@ -80,7 +80,7 @@ proptest! {
     ) {
         let folder = TestDir::in_memory();
         let (store, keyspace) = start_store(&folder);
-        // Each write's effect count, and the lengths below which a crash cannot truncate each log.
+        // The number of mutations in each write, and the minimum length of each log after a crash.
         let (mut writes, mut durable, mut floors, mut rewrite) = (Vec::new(), 0, BTreeMap::new(), None);
         for step in steps {
             let mut is_durable = matches!(step, Step::Durable);
@@ -181,7 +181,7 @@ fn backlog_keeps_parts_of_a_write_close_together() {
         backlog.add(range, 0, store.read_log(range, 0, end).unwrap().unwrap()).unwrap();
     }
     let (mut ends, mut required, mut records, mut held) =
-        ([0; RANGES], RequiredEnds::default(), Vec::new(), 0);
+        ([0; RANGES], RequiredOffsets::default(), Vec::new(), 0);
     while let Some(range) = backlog.read(&mut records, 100_000).unwrap() {
         required.add(&records);
         ends[range] += records.len() as u64;

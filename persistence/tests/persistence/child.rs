@@ -14,8 +14,8 @@ pub(crate) const KEEP_OPEN: &str = "keep-open";
 pub(crate) const APPEND_DURABLY: &str = "append-durably";
 /// Appends until the store rejects a write, and prints the reason. Files are limited to 64 KiB.
 pub(crate) const FILL_THE_DISK: &str = "fill-the-disk";
-/// Rewrites range 0 with the base limited to 64 KiB, and prints the error. Then appends once more and prints
-/// `durable`.
+/// Rewrites range 0 with the base file limited to 64 KiB, and prints the error. Then appends once more and
+/// prints `durable`.
 pub(crate) const REWRITE_ON_FULL_DISK: &str = "rewrite-on-full-disk";
 /// Opens the store and prints how many numbers it holds. The file size limit is zero.
 pub(crate) const OPEN_ON_FULL_DISK: &str = "open-on-full-disk";
@@ -63,7 +63,8 @@ impl Child {
             if line.is_empty() {
                 return line;
             }
-            // The harness prints `test NAME ... ` without a newline before the first one.
+            // The test harness prints `test NAME ... ` with no trailing newline before the job's first line
+            // of output.
             if let Some((_, said)) = line.split_once("child says ") {
                 return said.trim_end().to_owned();
             }

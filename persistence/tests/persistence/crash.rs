@@ -50,8 +50,8 @@ impl Damage {
     }
 }
 
-/// The files that scripts can damage: `format`, the journal, and the logs, bases and manifests of the two
-/// ranges in use.
+/// The files that test scripts can corrupt: `format`, the journal, and the log files, base files and
+/// manifests of the two ranges in use.
 fn files(dir: &Path) -> Vec<PathBuf> {
     let mut files = vec![dir.join("format")];
     for range in ["range-00", "range-05"] {
@@ -64,7 +64,8 @@ fn files(dir: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Number of recovered effects per range. Panics unless they form an exact prefix.
+/// Returns the number of recovered mutations per range. Panics unless they form an exact prefix of what was
+/// appended.
 fn prefixes(histories: &[RangeHistory], state: &KeyspaceState) -> Vec<usize> {
     let prefix = |(range, history): (usize, &RangeHistory)| {
         let state = range_state(state, range);
@@ -82,7 +83,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: rustidocs_runtime::testing::cases(60, 600), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn process_crash_loses_no_written_data(script in script(60)) {
+    fn written_data_survives_process_crash(script in script(60)) {
         let (folder, histories) = ScriptRunner::run(&script).crash();
         let (state, report) = reopen(&folder).unwrap();
         let written: Vec<_> = histories.iter().map(|history| history.written).collect();
@@ -91,12 +92,12 @@ proptest! {
     }
 
     #[test]
-    fn power_loss_loses_no_durable_data(
+    fn durable_data_survives_power_loss(
         script in script(60), lost in any::<Index>(), zeros: bool,
     ) {
         let (folder, histories) = ScriptRunner::run(&script).crash();
         for history in &histories {
-            // A later increment may be lost completely, as nothing in it was durable.
+            // A later incremental file may be lost completely, since none of its data was durable.
             let Some((path, durable)) = &history.durable_file else { continue };
             if !path.exists() {
                 continue;

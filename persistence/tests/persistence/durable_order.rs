@@ -88,7 +88,8 @@ fn store_id_is_written_last_during_creation() {
     let dir = folder.path().join("new/store");
     drop(open(&persistence::Config { dir: dir.clone(), ..on_demand_config(&folder) }).unwrap());
     let steps = steps(folder.path());
-    // First the parent directories and the store's own entry, before any contents.
+    // The parent directories and the store's own directory entry are synced first, before any of its
+    // contents.
     assert_eq!(steps[..2], ["fsync .", "fsync new"]);
     let place = |step: &str| {
         let found = steps.iter().position(|found| found == step);
@@ -106,7 +107,7 @@ fn store_id_is_written_last_during_creation() {
         assert!(places.is_sorted() && places[2] < named, "{steps:#?}");
     }
     assert_eq!(steps[named + 1..named + 3], ["rename new/store/format.new", "fsync new/store"]);
-    // Then the store gets its id, the same way as an old store without one.
+    // The store is then assigned an id, in the same way as an older store that has none.
     let name = ["fsync new/store/id.new", "rename new/store/id.new", "fsync new/store"];
     assert_eq!(steps[named + 3..], name);
 }
@@ -133,7 +134,7 @@ fn rewrite_syncs_files_before_the_manifest_lists_them() {
     keyspace.add(&store, slot(0), 3).unwrap();
     while rewrite.step(&mut |slot, dump| keyspace.dump(slot, dump)).unwrap() == RewriteStep::Working {}
     assert_eq!(steps(folder.path()), ["fsync range-00/base.2"]);
-    // The base holds 3, but the log does not yet.
+    // The base file contains the value 3, but the log does not yet.
     assert_eq!(rewrite.step(&mut |_, _| ()).unwrap(), RewriteStep::Waiting);
     writer.step().unwrap();
     assert_eq!(rewrite.step(&mut |_, _| ()).unwrap(), RewriteStep::Waiting);
@@ -188,7 +189,7 @@ fn group_is_durable_once_all_its_files_are_synced() {
 }
 
 #[test]
-fn awaited_group_is_made_durable_in_the_journal() {
+fn group_commit_with_waiter_uses_the_journal() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
@@ -225,12 +226,13 @@ fn full_journal_resets_once_logs_are_durable() {
     let (mut writer, mut syncer) = store.drivers().unwrap();
     let logs: Vec<_> = (0..16).map(|range| folder.path().join(format!("range-{range:02}/log.1"))).collect();
     let length = |path: &std::path::PathBuf| fs::metadata(path).unwrap().len();
-    // Each log's length that is durable without the journal.
+    // The length of each log that is durable without relying on the journal.
     let (mut durable, mut full) = ([0; 16], 0);
-    // True once a larger journal has replaced the first. There are enough rounds for that.
+    // True once a larger journal has replaced the initial one. The test runs enough rounds for this to
+    // happen.
     let mut replaced = false;
     for round in 0..4_500_u64 {
-        // Some ranges get effects in every round and others only rarely, so the journal can hold several
+        // Some ranges are written in every round and others only rarely, so the journal can hold several
         // records for one log.
         for range in (0..16).filter(|range| round % (range + 1) == 0) {
             keyspace.add(&store, slot(range as u16 * 1_024), round).unwrap();
@@ -275,7 +277,7 @@ fn awaited_data_is_written_to_the_journal_first() {
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     let length = || fs::metadata(folder.path().join("range-00/log.1")).unwrap().len();
-    // The writer is also awake, and may already have written the effect to the log.
+    // The writer thread is also running, and may already have written the mutation to the log.
     let kept = (0..1_000).find(|number| {
         let before = length();
         let appended = keyspace.add(&store, slot(0), *number).unwrap();

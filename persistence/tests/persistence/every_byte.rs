@@ -1,5 +1,5 @@
-//! Corrupts a store with a base, several increments and an active log. Flips every byte of every file, and
-//! truncates every file at every byte.
+//! Corrupts a store that has a base file, several incremental files and an active log. Flips every byte of
+//! every file, and truncates every file at every byte.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use crate::test_dir::TestDir;
 
 /// Counts of corrupted stores by outcome.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Tally {
+struct OutcomeCounts {
     refused: usize,
     /// Recovered without the log's tail.
     shorter: usize,
@@ -19,8 +19,8 @@ struct Tally {
     whole: usize,
 }
 
-/// Creates a store whose range 0 has a base, a log after it, and an empty increment from an abandoned
-/// rewrite. All other ranges are empty.
+/// Creates a store in which range 0 has a base file, a subsequent log, and an empty incremental file from an
+/// abandoned rewrite. All other ranges are empty.
 fn create_store() -> (TestDir, Vec<KeyspaceState>) {
     let folder = TestDir::in_memory();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
@@ -39,7 +39,7 @@ fn create_store() -> (TestDir, Vec<KeyspaceState>) {
     write(&store, &keyspace, 0..30);
     store.rewrite(0, |slot, dump| keyspace.dump(slot, dump)).unwrap();
     write(&store, &keyspace, 30..60);
-    // This rewrite switches to a new increment and is then abandoned, leaving two increments.
+    // This rewrite switches to a new incremental file and is then abandoned, leaving two incremental files.
     let mut abandoned = store.begin_rewrite(0).unwrap();
     write(&store, &keyspace, 60..75);
     let _ = abandoned.step(&mut |slot, dump| keyspace.dump(slot, dump)).unwrap();
@@ -65,7 +65,7 @@ fn try_damaged(
     states: &[KeyspaceState],
     files: &[(PathBuf, Vec<u8>)],
     (path, bytes): (&Path, &[u8]),
-    tally: &mut Tally,
+    tally: &mut OutcomeCounts,
 ) {
     // Restore all files first: the last open may have truncated a log or recorded its end in the manifest.
     files.iter().for_each(|(path, whole)| fs::write(path, whole).unwrap());
@@ -104,8 +104,8 @@ fn corruption_is_detected_or_affects_only_the_tail() {
     assert_eq!(names, ["format", "base.2", "log.2", "log.3", "manifest"]);
     let files: Vec<_> = files.iter().map(|path| (path.clone(), fs::read(path).unwrap())).collect();
     for (path, whole) in &files {
-        let (mut flips, mut cuts) = (Tally::default(), Tally::default());
-        // Most of a base is the cut table, whose bytes are all equivalent.
+        let (mut flips, mut cuts) = (OutcomeCounts::default(), OutcomeCounts::default());
+        // Most of a base file is the table of cut offsets, whose bytes are all equivalent for this test.
         let step = if path.ends_with("base.2") { 7 } else { 1 };
         for at in (0..whole.len()).step_by(step) {
             let mut bytes = whole.clone();
@@ -114,11 +114,11 @@ fn corruption_is_detected_or_affects_only_the_tail() {
             try_damaged(&folder, &states, &files, (path, &whole[..at]), &mut cuts);
         }
         let tried = whole.len().div_ceil(step);
-        let all_refused = Tally { refused: tried, ..Tally::default() };
+        let all_refused = OutcomeCounts { refused: tried, ..OutcomeCounts::default() };
         match path.file_name().unwrap().to_str().unwrap() {
             // Truncating the active log just makes it shorter, but a crash never flips a bit.
             "log.3" => {
-                assert_eq!(cuts, Tally { shorter: tried, ..Tally::default() });
+                assert_eq!(cuts, OutcomeCounts { shorter: tried, ..OutcomeCounts::default() });
                 assert_eq!(flips, all_refused);
             }
             _ => assert_eq!((&flips, &cuts), (&all_refused, &all_refused), "{}", path.display()),
@@ -127,7 +127,7 @@ fn corruption_is_detected_or_affects_only_the_tail() {
 }
 
 #[test]
-fn tail_is_not_torn_if_a_later_increment_has_data() {
+fn bad_tail_is_corruption_if_a_later_log_file_has_data() {
     let (folder, _) = create_store();
     let [before, growing] = ["log.2", "log.3"].map(|name| folder.path().join("range-00").join(name));
     let whole = fs::read(&before).unwrap();

@@ -152,7 +152,7 @@ fn corrupt_range_leaves_other_torn_tails_untouched() {
 }
 
 #[test]
-fn rejected_effect_aborts_recovery_and_names_the_file() {
+fn replay_error_aborts_recovery_and_names_the_file() {
     let folder = TestDir::new();
     let (store, ..) = open(&on_demand_config(&folder)).unwrap();
     store.append(slot(0), |bytes| bytes.extend_from_slice(b"not eight")).unwrap();

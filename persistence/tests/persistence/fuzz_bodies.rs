@@ -8,14 +8,14 @@ use proptest::prelude::*;
 mod bodies;
 
 fn bytes(most: usize) -> impl Strategy<Value = Vec<u8>> {
-    // Favor small numbers, which make valid lengths.
+    // Favor small values, which are more likely to be valid lengths.
     let byte = prop_oneof![4 => Just(0u8), 2 => 0..32u8, 1 => any::<u8>()];
     prop::collection::vec(byte, 0..most)
 }
 
 proptest! {
     #[test]
-    fn items_stay_within_any_payload(payload in bytes(300)) {
+    fn item_parsing_stays_within_payload_bounds(payload in bytes(300)) {
         bodies::items(&payload);
     }
 

@@ -1,4 +1,4 @@
-//! Tests on real files that the store recovers what was appended.
+//! Integration tests that use real files to check that the store recovers all appended data.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 

@@ -1,5 +1,5 @@
-//! An obviously correct model keyspace: each slot holds a list of its effects. Appending is not idempotent,
-//! so the list reveals any effect that was duplicated, dropped or reordered.
+//! A simple reference model of the keyspace, in which each slot holds a list of its mutations. Appending is
+//! not idempotent, so the list reveals any mutation that was duplicated, dropped or reordered.
 
 use std::collections::BTreeMap;
 

@@ -11,7 +11,7 @@ use shared::slot::Slot;
 use crate::model::{on_demand_config, slot};
 use crate::test_dir::TestDir;
 
-/// All replayed effects, in order.
+/// Records all replayed mutations, in order.
 #[derive(Default)]
 struct Recorder {
     seen: Mutex<Vec<(Slot, u64)>>,
@@ -30,7 +30,7 @@ impl Replay for Recorder {
 }
 
 #[test]
-fn effects_in_a_range_follow_lock_order() {
+fn appends_to_a_range_follow_lock_order() {
     let folder = TestDir::new();
     let (store, _) = Store::open(&on_demand_config(&folder), &Recorder::default()).unwrap();
     store.start().unwrap();
@@ -87,7 +87,7 @@ fn per_thread_order_is_preserved_without_a_shared_lock() {
     }
 }
 
-/// A replay in which an effect waits until another range is being replayed too.
+/// A replay handler that blocks until another range is being replayed concurrently.
 #[derive(Default)]
 struct RendezvousReplay {
     ranges: Mutex<BTreeSet<usize>>,

@@ -43,7 +43,7 @@ fn full_disk_poisons_the_store_for_all_callers() {
         assert_eq!(error.to_string(), text);
     }
     assert!(store.status().poisoned.is_some());
-    // Previously acknowledged effects stay acknowledged.
+    // Previously acknowledged writes remain acknowledged.
     block_on(store.wait_durable(good)).unwrap();
 }
 
@@ -66,7 +66,7 @@ fn failed_fsync_is_not_retried() {
 }
 
 #[test]
-fn increment_is_durable_before_the_next_is_written() {
+fn log_file_is_durable_before_the_next_is_written() {
     let folder = TestDir::new();
     let (store, keyspace) = store_on("/dev/null", &folder);
     let (mut writer, _syncer) = store.drivers().unwrap();
@@ -141,7 +141,7 @@ fn store_is_readable_on_a_full_disk() {
 }
 
 #[test]
-fn durable_writes_survive_a_crash_in_order() {
+fn durable_writes_are_recovered_in_order_after_a_crash() {
     let folder = TestDir::new();
     for _ in 0..10 {
         let mut child = Child::start(APPEND_DURABLY, &folder);

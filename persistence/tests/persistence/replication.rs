@@ -63,7 +63,7 @@ impl StorePeer {
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// Appends this many effects. The log is written after every third.
+    /// Appends this many mutations, writing the log after every third one.
     Append(u16, u8),
     Follow,
     /// Appends while the replica is offline. It then catches up from the files.
@@ -132,7 +132,7 @@ proptest! {
 }
 
 #[test]
-fn partly_received_range_is_empty_after_any_crash() {
+fn partially_received_range_is_empty_after_a_crash() {
     let (from, to) = (StorePeer::new(), StorePeer::new());
     for number in 0..2_000 {
         from.keyspace.add(&from.store, slot(number % 1_024), u64::from(number)).unwrap();
@@ -147,7 +147,8 @@ fn partly_received_range_is_empty_after_any_crash() {
     assert!(matches!(to.store.begin_rewrite(0), Err(Error::RewriteRunning { range: 0 })));
     let mut crashes = Vec::new();
     for (number, at) in Slot::in_range(0).enumerate() {
-        // The sender dumps the same way: it reads the list and cut under one lock while writes continue.
+        // This mirrors how the sender dumps a slot: it reads the list and the log offset under one lock while
+        // writes continue.
         let cut = from.store.cut(at);
         let list = from.keyspace.state().remove(&at).unwrap_or_default();
         let mut entries = receive.begin_slot(at, cut);
@@ -184,7 +185,7 @@ fn partly_received_range_is_empty_after_any_crash() {
     assert_eq!(store.ends()[0], from.store.ends()[0]);
 }
 
-/// Appends the peer's written range 0 records to the log without applying them.
+/// Appends the records that the peer has written for range 0 to the log, without applying them.
 fn append_without_applying(from: &StorePeer, to: &StorePeer, follower: &mut LogFollower) {
     from.wait_written();
     for run in follower.take().unwrap().runs {

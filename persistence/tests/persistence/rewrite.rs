@@ -90,13 +90,13 @@ fn rewrites_are_exclusive_per_range_and_safe_to_abandon() {
 }
 
 #[test]
-fn rewrite_is_triggered_when_log_outgrows_base() {
+fn rewrite_is_triggered_when_log_outgrows_base_file() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     let now = Instant::now();
     assert_eq!(store.rewrite_due(now), None);
-    // An effect takes 14 bytes in a log and 8 in a base.
+    // Each appended number takes 14 bytes in the log and 8 bytes in the base file.
     let add = |slot, numbers: std::ops::Range<u64>| {
         let last = numbers.map(|number| keyspace.add(&store, slot, number).unwrap().generation).last();
         store.wait_durable_blocking(last.unwrap()).unwrap();

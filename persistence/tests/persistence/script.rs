@@ -90,7 +90,7 @@ pub(crate) struct RangeHistory {
 }
 
 impl RangeHistory {
-    /// The state of the range after its first `effects` effects.
+    /// Returns the state of the range after its first `effects` mutations.
     pub(crate) fn state(&self, effects: usize) -> KeyspaceState {
         let mut state = KeyspaceState::new();
         for (slot, number) in &self.appended[..effects] {
@@ -99,8 +99,8 @@ impl RangeHistory {
         state
     }
 
-    /// Length of the effect prefix that yields this state, if any. It is unique because appended numbers
-    /// never repeat.
+    /// Returns how many mutations must be replayed to produce this state, if any prefix does. The result is
+    /// unique because appended numbers never repeat.
     pub(crate) fn prefix(&self, state: &KeyspaceState) -> Option<usize> {
         let effects = state.values().map(Vec::len).sum::<usize>();
         (effects <= self.appended.len() && self.state(effects) == *state).then_some(effects)

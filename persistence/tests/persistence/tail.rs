@@ -1,5 +1,5 @@
-//! Log tails. If a crash explains the bytes, recovery truncates and reports them. Otherwise it fails with the
-//! file and offset, and changes nothing.
+//! Tests for invalid data at the end of a log. If a crash could have caused it, recovery truncates and
+//! reports it. Otherwise, recovery fails with the file name and offset, and changes nothing.
 
 use std::fs;
 use std::path::PathBuf;
@@ -22,8 +22,8 @@ struct Log {
 /// Result of opening the store.
 #[derive(Debug, PartialEq, Eq)]
 enum Outcome {
-    /// The store opened with this many effects. `cut` is the truncation position and the number of bytes
-    /// removed.
+    /// The store opened and replayed this many mutations. `cut` is the truncation position and the number of
+    /// bytes removed.
     Opened {
         effects: usize,
         cut: Option<(u64, u64)>,
@@ -100,7 +100,8 @@ fn three_records() -> (Vec<u8>, Vec<usize>) {
     (bytes, places)
 }
 
-/// The number of effects in complete records before this byte, and where the last of those ends.
+/// Returns the number of mutations in the complete records before this position, and the end position of the
+/// last of those records.
 fn complete_before(places: &[usize], byte: usize) -> (usize, usize) {
     let parts = places[1..].iter().take_while(|end| **end <= byte).count();
     ((0..parts).sum(), places[parts])
@@ -115,7 +116,7 @@ fn long_record() -> (Vec<u8>, usize) {
     ([log_header(), short, long].concat(), at)
 }
 
-/// A record of exactly `length` bytes, made of eight-byte effects and padded with empty ones.
+/// Builds a record of exactly `length` bytes from eight-byte items, padded with empty items.
 fn record_of_length(length: usize) -> Vec<u8> {
     let empty = (0..7).find(|empty| (length - 16 - empty * 6).is_multiple_of(14)).unwrap();
     let value = number(u64::MAX);
@@ -186,7 +187,7 @@ fn lost_sector_is_treated_as_a_torn_write() {
 }
 
 #[test]
-fn header_spanning_two_sectors_may_lose_either_half() {
+fn tolerates_torn_header_across_sector_boundary() {
     let log = Log::new();
     for before in (2..16).step_by(2) {
         // The first sector holds `before` bytes of the second record's header.
@@ -283,7 +284,8 @@ fn trailing_garbage_is_rejected_at_its_offset() {
             }
         }
     }
-    // So few bytes could be a record's CRC and the start of its length, because no effect is that short.
+    // A tail this short could be a record's CRC and the start of its length field, since it is shorter than
+    // any logged mutation.
     for few in 1..8 {
         log.assert_truncated(whole.len(), 6, &[&whole[..], &b"zyxwvut"[..few]].concat());
     }
@@ -328,7 +330,7 @@ fn loss_of_previously_recovered_data_is_detected() {
 }
 
 #[test]
-fn rejects_nonempty_later_increment_missing_from_manifest() {
+fn rejects_nonempty_newer_log_file_missing_from_manifest() {
     let folder = TestDir::new();
     let range = folder.path().join("range-00");
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();

@@ -7,16 +7,17 @@ use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait, is_criterion
 
 use super::rewrite::name_of;
 
-/// Maximum distinct ranges. Scanning more would cost more time than it saves.
+/// Maximum number of distinct ranges. Scanning more would cost more time than it saves.
 const RANGES_MAX: usize = 10_000;
 
 /// Ranges up to this size are recorded cell by cell, so per-row sums in a long table add no ranges.
 const SMALL_RANGE_CELLS_MAX: usize = 16;
 
-/// Maximum recorded references, about 40 bytes each.
+/// Maximum number of recorded references. Each takes about 40 bytes.
 const REFERENCES_MAX: usize = 1 << 21;
 
-/// Maximum formulas in a partial recalculation, and range checks to find them.
+/// Maximum number of formulas in a partial recalculation, and maximum number of range checks performed to
+/// find them.
 const DEPENDENTS_MAX: usize = 10_000;
 const LOOKS_MAX: usize = 1_000_000;
 
@@ -26,7 +27,8 @@ pub(super) type Address = (u32, i32, i32);
 /// A pseudo-cell for the clock. Volatile functions read it, and every edit changes it.
 const CLOCK: Address = (0, 0, 0);
 
-/// The cells that formulas read. Removed formulas stay in the graph, which only costs time.
+/// Tracks the cells that formulas depend on. Removed formulas stay in the graph, which affects performance
+/// but not correctness.
 #[derive(Debug, Default)]
 pub(super) struct DependencyGraph {
     /// True if a formula may read any cell.
@@ -51,7 +53,7 @@ impl CellRange {
         lines(self.first.0, self.last.0).saturating_mul(lines(self.first.1, self.last.1))
     }
 
-    /// Clips the range to the rows above the one that `end` returns for its sheet.
+    /// Clips the range so that it ends before the row that `end` returns for its sheet.
     pub(super) fn above(self, end: impl FnOnce(u32) -> i32) -> CellRange {
         CellRange { last: (self.last.0.min(end(self.sheet)).max(self.first.0), self.last.1), ..self }
     }
@@ -69,7 +71,8 @@ impl CellRange {
 }
 
 impl DependencyGraph {
-    /// Returns these cells and all their dependents, or `None` if they are unknown or too many.
+    /// Returns these cells and all their dependents, or `None` if the dependents cannot be determined or
+    /// there are too many.
     pub(super) fn dependents(&self, mut open: Vec<Address>) -> Option<BTreeSet<Address>> {
         open.push(CLOCK);
         let mut found: BTreeSet<Address> = open.iter().copied().collect();

@@ -16,7 +16,7 @@ use super::{Engine, EngineError};
 pub struct CalcBatch {
     /// A workbook that replaces the current one.
     pub load: Option<Arc<WorkbookInput>>,
-    /// Cells changed after that, each with its sheet index.
+    /// Cell edits to apply after any workbook has been loaded, each with its sheet index.
     pub edits: Vec<(usize, CellInput)>,
     /// Sheet, row and column of a formula to try in isolation; see [`IronCalc::evaluate_alone`].
     pub alone: Option<(usize, usize, usize)>,
@@ -95,7 +95,8 @@ impl Evaluator {
     }
 
     fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError> {
-        // The previous workbook may be another user's, and its memory must not count against this one.
+        // The previous workbook may belong to another user, and its memory must not count toward this
+        // workbook's limit.
         self.engine = None;
         let mut engine = IronCalc::new()?;
         engine.load(workbook)?;

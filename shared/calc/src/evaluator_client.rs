@@ -24,9 +24,10 @@ use super::pool::PoolClient;
 use super::process::{Canceller, Program};
 use super::rule_formulas::{self, RuleFormulas};
 use super::value::{CalcValue, LIMIT_ERROR, Values};
-use super::work_queue::{Edits, Slot, Work, WorkQueue};
+use super::work_queue::{CalcWorkItem, Edits, Slot, WorkQueue};
 
-/// Maximum edited cells sent individually. Beyond that, copying the whole workbook is faster for the caller.
+/// Maximum number of edited cells that are sent individually. Beyond that, copying the whole workbook is
+/// faster for the caller.
 const EDITED_CELLS_MAX: usize = 2_000;
 
 /// Idle time before an evaluator's thread exits. The next change starts a new one.
@@ -44,7 +45,7 @@ pub struct EvaluatorClient {
     shared: Arc<Shared>,
     /// Number of workbooks and edits submitted so far.
     handed: u64,
-    /// The last workbook's conditional format formulas.
+    /// The conditional formatting formulas of the most recently submitted workbook.
     rules: RuleFormulas,
 }
 
@@ -126,8 +127,8 @@ impl EvaluatorClient {
     }
 
     /// Queues work. If no thread can be started for it, the next change tries again.
-    fn submit(&self, inbox: &mut Inbox, work: Work) {
-        inbox.queue.push(Work { generation: self.handed, ..work });
+    fn submit(&self, inbox: &mut Inbox, work: CalcWorkItem) {
+        inbox.queue.push(CalcWorkItem { generation: self.handed, ..work });
         if let Err(error) = self.shared.wake(inbox) {
             tracing::error!(%error, "the formula thread is not running");
         }
@@ -140,7 +141,7 @@ impl EvaluatorClient {
         self.handed += 1;
         let mut inbox = self.shared.inbox.lock();
         inbox.is_forgotten = false;
-        self.submit(&mut inbox, Work { load: Some(workbook), ..Work::default() });
+        self.submit(&mut inbox, CalcWorkItem { load: Some(workbook), ..CalcWorkItem::default() });
     }
 
     /// Submits a transaction's changes: individual cells, or the whole workbook if cells moved.
@@ -176,17 +177,17 @@ impl EvaluatorClient {
             return;
         }
         self.handed += 1;
-        self.submit(&mut inbox, Work { edits, ..Work::default() });
+        self.submit(&mut inbox, CalcWorkItem { edits, ..CalcWorkItem::default() });
     }
 
-    /// Requests the values for exactly the changes so far. Later changes wait for that calculation, so drop
-    /// the checkpoint as soon as it is no longer needed.
+    /// Requests values that reflect exactly the changes submitted so far. Later changes wait for that
+    /// calculation, so drop the checkpoint as soon as it is no longer needed.
     pub fn checkpoint(&self) -> Checkpoint {
         let values = Arc::new(Slot::new());
         if self.has_computed(self.handed) {
             values.get_or_init(|| self.values());
         } else {
-            let work = Work { checkpoint: Arc::downgrade(&values), ..Work::default() };
+            let work = CalcWorkItem { checkpoint: Arc::downgrade(&values), ..CalcWorkItem::default() };
             self.submit(&mut self.shared.inbox.lock(), work);
         }
         Checkpoint { shared: self.shared.clone(), values }
@@ -253,7 +254,7 @@ struct Worker {
     engine: RunningEngine,
     /// The engine's current workbook, sent in full to a new engine.
     workbook: Arc<WorkbookInput>,
-    /// Number of formulas in it.
+    /// Number of formulas in the workbook.
     formulas: usize,
     /// True if formulas were added after the engine loaded its workbook.
     has_new_formulas: bool,
@@ -406,8 +407,8 @@ impl Worker {
         outcome
     }
 
-    /// Returns the first formula that crashes the engine. `None` if there is none, or the others take too
-    /// long.
+    /// Returns the first formula that crashes the engine, or `None` if there is none or evaluating the other
+    /// formulas takes too long.
     fn find_over_limit(&mut self, shared: &Shared) -> Option<CellCoords> {
         let began = Instant::now();
         let order = limits::dependency_order(&self.workbook, self.workbook.formulas());
@@ -437,8 +438,8 @@ impl Worker {
         Ok(outcome)
     }
 
-    /// Requests values from the engine. Sends only the edits if there are any and it already has the
-    /// workbook.
+    /// Requests values from the engine. If there are edits and the engine already has the workbook, only the
+    /// edits are sent.
     fn request_values(
         &mut self,
         shared: &Shared,

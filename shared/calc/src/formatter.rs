@@ -1,9 +1,9 @@
 //! Implements `TEXT` using the cell formatter (`docs/decisions/text-function-formatting.md`).
 //!
 //! The engine cannot call external code, but it does expose the last link that `HYPERLINK` created in a cell.
-//! A rewritten `TEXT` therefore encodes its arguments in a link, as a request, and continues with a guess.
-//! The response is written to an engine sheet at the formula's row and column, and the formula is
-//! recalculated.
+//! A rewritten `TEXT` call therefore encodes its arguments in a link, which acts as a request, and returns a
+//! provisional result. The response is written to an internal sheet at the formula's row and column, and the
+//! formula is recalculated.
 
 use std::collections::HashMap;
 
@@ -28,15 +28,16 @@ pub(super) const END: char = '\u{fdd3}';
 /// The response for a value that is invalid for its format.
 pub(super) const FAILED: char = '\u{fdd4}';
 
-/// Maximum full recalculations. A wrong guess requires another one.
+/// Maximum number of full recalculations. Each incorrect provisional result requires another recalculation.
 const ROUNDS_MAX: usize = 8;
 
-/// Number of rounds in which only formulas with a request are calculated individually. Later rounds do so for
-/// all formulas, which resolves long chains.
+/// Number of rounds in which only the formulas that made a format request are calculated individually. Later
+/// rounds calculate all formulas individually, which resolves long dependency chains.
 const SHORT_ROUNDS: usize = 2;
 
-/// Calculates all formulas, with responses in the sheet at index `sheet`. `is_random` identifies formulas
-/// that never repeat a request. They keep their guesses: the engine's text for a plain format, or an error.
+/// Calculates all formulas, storing the responses in the sheet at index `sheet`. `is_random` identifies
+/// formulas that never make the same request twice. These keep their provisional result, which is the
+/// engine's own output for a simple format, or an error.
 pub(super) fn evaluate(model: &mut Model<'_>, sheet: u32, is_random: impl Fn(&Model<'_>, Address) -> bool) {
     let texts = model.workbook.shared_strings.len();
     let mut answers = FormatResponses { sheet, places: HashMap::new() };
@@ -70,7 +71,8 @@ pub(super) fn evaluate(model: &mut Model<'_>, sheet: u32, is_random: impl Fn(&Mo
     model.workbook.shared_strings.truncate(texts);
 }
 
-/// Returns the last request from each formula on a sheet that made one in the last calculation.
+/// Returns the most recent format request of each formula on a sheet, for formulas that made a request in the
+/// last calculation.
 fn format_requests(model: &Model<'_>, sheet: u32) -> impl Iterator<Item = (Address, String)> + use<> {
     model.get_links_list(sheet).unwrap_or_default().into_iter().filter_map(move |cell| match cell.link {
         Link::External { target, .. } if target.starts_with(QUESTION) => {
@@ -83,7 +85,7 @@ fn format_requests(model: &Model<'_>, sheet: u32) -> impl Iterator<Item = (Addre
 /// The responses for one calculation.
 struct FormatResponses {
     sheet: u32,
-    /// Maps each row and column to its responses' index in the model's strings.
+    /// Maps a formula's row and column to the index of its responses in the model's string table.
     places: HashMap<(i32, i32), usize>,
 }
 
@@ -118,7 +120,7 @@ fn build_response(question: &str) -> String {
     rows.collect::<Vec<_>>().join(&END.to_string())
 }
 
-/// Formats a value. A string containing a number or date is treated as one.
+/// Formats a value. A string that contains a number or date is formatted as that number or date.
 fn format_value(value: &str, code: &str) -> Option<String> {
     // All users see the same values, so ignore their locales.
     let context = InputContext::default();

@@ -8,8 +8,8 @@ use shared::limits::{FORMULA_NESTING_MAX, SHEET_NAMES_MAX};
 
 use super::subtotals::SkippedRows;
 
-/// Name of the engine's last sheet. It has a row for every other sheet, with its used row count, name and
-/// engine name. Defined names and their formulas are stored alongside.
+/// Name of the engine's last sheet, which holds metadata. It has one row for each of the other sheets, with
+/// that sheet's used row count, name and internal name. It also stores the defined names and their formulas.
 pub(super) const ABOUT_SHEETS: &str = "RustiDocs_sheets";
 
 /// Name of the engine's sheet for [`crate::formatter`].
@@ -146,7 +146,7 @@ impl CellInput {
 }
 
 impl InputValue {
-    /// Returns true if the engine computes its value.
+    /// Returns true if the cell's value is computed by the engine.
     pub fn is_formula(&self) -> bool {
         matches!(self, InputValue::Formula(_) | InputValue::Refused | InputValue::OverLimit)
     }

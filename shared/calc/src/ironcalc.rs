@@ -22,7 +22,7 @@ use super::subtotals::{SkippedRows, without_skipped};
 use super::value::{CalcValue, LIMIT_ERROR};
 use super::{Engine, EngineError, formatter};
 
-/// Maximum recalculations when results need more rows or sums leave a rounding residue.
+/// Maximum number of recalculations when results spill into more rows or sums leave a rounding error.
 const EVALUATIONS_MAX: usize = 4;
 
 /// Placeholder for a rejected formula. The cell and its dependents show `#ERROR!`.
@@ -41,8 +41,8 @@ pub struct IronCalc {
     skipped: Vec<SkippedRows>,
     /// True if circular references are iterated until they converge.
     iterates: bool,
-    /// True if there is an [`InputValue::OverLimit`]. The engine has no such error, so `#NULL!` represents
-    /// it.
+    /// True if any cell is an [`InputValue::OverLimit`]. The engine has no corresponding error, so `#NULL!`
+    /// is used instead.
     has_limits: bool,
     /// True if any edit may change all results: a spill is blocked, or a spill cell was edited.
     is_tangled: bool,
@@ -180,7 +180,7 @@ impl IronCalc {
         }
     }
 
-    /// Rewrites sums that left a cancellation residue. Returns true if there were any.
+    /// Rewrites sums that produced a floating-point cancellation error. Returns true if there were any.
     fn snap_sums_to_zero(&mut self) -> bool {
         let mut any = false;
         for (sheet, formulas) in self.model.workbook.worksheets.iter().zip(&mut self.model.parsed_formulas) {
@@ -202,7 +202,7 @@ impl IronCalc {
             Some(other) => Cow::Owned(other),
             None => formula,
         };
-        // Most formulas are copies. Parsing them took two thirds of the load time.
+        // Most formulas are copies of another formula. Parsing each copy took two thirds of the load time.
         let copy = relative_form(&formula, row, col).map(|form| (sheet, form));
         let is_free = cell(&self.model, (sheet, row, col)).is_none();
         if let Some((original, typed)) =
@@ -317,7 +317,8 @@ impl Engine for IronCalc {
     }
 
     fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError> {
-        // A constant would orphan the array's other cells, which the engine does not allow changing.
+        // Writing a constant here would orphan the other cells of the array, which the engine does not allow
+        // to be modified.
         self.is_tangled |= matches!(self.cell(sheet, cell.row, cell.col), Some(Cell::SpillCell { .. }));
         if self.extent(sheet, cell.row, cell.col) != (1, 1) {
             self.is_tangled = true;
@@ -403,8 +404,8 @@ fn address(sheet: usize, row: usize, col: usize) -> (u32, i32, i32) {
     (sheet as u32, row as i32 + 1, col as i32 + 1)
 }
 
-/// Returns a key shared by all copies of a cell's formula and by no other formula. `None` if the engine may
-/// find more references in it.
+/// Returns a key that is shared by all copies of a cell's formula and by no other formula. Returns `None` if
+/// the engine might parse additional references in the formula.
 fn relative_form(formula: &str, row: i32, col: i32) -> Option<Vec<u8>> {
     let mut form = Vec::with_capacity(2 * formula.len());
     for piece in scan(formula).ok()? {

@@ -30,8 +30,9 @@
 //!   `SUBTOTAL` ignores.
 //! - [`value`]: cell values.
 //! - [`evaluator`]: an engine and its workbook. Limits the result size.
-//! - [`process`]: an evaluator in a separate process, with limited memory and time. [`wire`]: their messages.
-//! - `pool`: these processes, shared by all workbooks.
+//! - [`process`]: runs an evaluator in a separate process, with memory and time limits. [`wire`]: the
+//!   messages exchanged with that process.
+//! - `pool`: a pool of evaluator processes, shared by all workbooks.
 //! - [`evaluator_client`]: computes changes without blocking the caller, and restarts a crashed engine.
 //! - [`view`]: everything derived from values.
 

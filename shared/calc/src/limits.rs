@@ -1,4 +1,5 @@
-//! Finds the formula that takes too much time or memory, so that the others keep their values.
+//! Finds the formula that uses too much time or memory, so that the remaining formulas can still be
+//! evaluated.
 //!
 //! A crashed engine reports nothing, so formulas are tried one by one in dependency order until it crashes
 //! again. That formula and its copies are then excluded.
@@ -19,7 +20,7 @@ pub(super) type CellCoords = (usize, usize, usize);
 #[derive(Default)]
 pub(super) struct ExcludedFormulas {
     cells: Vec<CellCoords>,
-    /// The ranges they read, directly or indirectly, each with its sheet index.
+    /// The ranges that the excluded formulas read, directly or indirectly, each with its sheet index.
     read: Vec<(usize, CellRange)>,
 }
 
@@ -55,7 +56,8 @@ impl ExcludedFormulas {
     }
 }
 
-/// Returns these formulas and their precedents. Each comes after those it references by address.
+/// Returns these formulas and their precedents, ordered so that each formula comes after the formulas it
+/// references by address.
 pub(super) fn dependency_order(
     workbook: &WorkbookInput,
     wanted: impl Iterator<Item = CellCoords>,

@@ -1,7 +1,7 @@
 //! Recalculates a subset of formulas (`docs/decisions/dependent-formulas.md`).
 //!
-//! The engine can only compute a whole workbook, so it is temporarily given an excerpt: these formulas and
-//! the values of the cells they read.
+//! The engine can only compute a whole workbook, so it is temporarily given a reduced workbook that contains
+//! only these formulas and the values of the cells they read.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -13,10 +13,11 @@ use ironcalc_base::types::{Cell, FormulaValue, SheetData, SpillValue};
 
 use super::dependency_graph::{Address, CellRange, ranges};
 
-/// Maximum cells in an excerpt. Copying more would cost more time than it saves.
+/// Maximum number of cells copied for a partial recalculation. Copying more would cost more time than it
+/// saves.
 const CELLS_MAX: usize = 200_000;
 
-/// Holds all sheets' cells while the model has an excerpt.
+/// Holds the original cells of all sheets during a partial recalculation.
 pub(super) struct PartialRecalculation {
     whole: Vec<SheetData>,
     /// The model's string count before formula results were added.
@@ -24,8 +25,9 @@ pub(super) struct PartialRecalculation {
 }
 
 impl PartialRecalculation {
-    /// Replaces a model's cells with an excerpt for these formulas. `typed` returns a sheet's shared formula
-    /// before rewriting. Returns `None` without changing anything if a full recalculation is needed.
+    /// Replaces a model's cells with the subset needed to evaluate these formulas. `typed` returns a sheet's
+    /// shared formula as it was before rewriting. Returns `None` without changing anything if a full
+    /// recalculation is needed.
     pub(super) fn enter<'f>(
         model: &mut Model<'_>,
         formulas: &BTreeSet<Address>,

@@ -1,8 +1,9 @@
 //! A pool of engine processes shared by all workbooks.
 //!
-//! A process holds one workbook, so a formula that crashes it affects no other workbook. It keeps that
-//! workbook after a calculation, making the next edit cheap. When there are many, the longest-idle process is
-//! reassigned to another workbook, which must then be sent in full.
+//! Each process holds one workbook, so a formula that crashes the process does not affect other workbooks.
+//! The workbook stays loaded after a calculation, which makes the next edit cheap. When there are many
+//! workbooks, the least recently used process is reassigned to another workbook, which must then be sent in
+//! full.
 
 use std::collections::VecDeque;
 use std::io::Result;
@@ -14,8 +15,9 @@ use shared::limits::{ENGINES_KEPT_MAX, ENGINES_MAX};
 
 use super::process::{EngineProcess, Program};
 
-/// How long a workbook waits for a busy process before getting an extra one. Workbooks opened together share
-/// a few processes, and another workbook's slow formulas never delay them for longer than this.
+/// How long a workbook waits for a busy process before an extra process is started. Workbooks opened at the
+/// same time share a few processes, and slow formulas in one workbook never delay another for longer than
+/// this.
 const BUSY_WAIT: Duration = Duration::from_millis(250);
 
 static POOL: Mutex<Pool> = Mutex::new(Pool { resting: VecDeque::new(), busy: 0 });
@@ -48,7 +50,8 @@ impl PoolClient {
         PoolClient { id: NEXT.fetch_add(1, Ordering::Relaxed), program }
     }
 
-    /// Calls `work` with a process and whether it still has this workbook. The process is killed on error.
+    /// Calls `work` with a process and a flag indicating whether this workbook is still loaded in it. The
+    /// process is killed on error.
     pub(crate) fn with_process<T>(
         &self,
         work: impl FnOnce(&mut EngineProcess, bool) -> Result<T>,
@@ -71,7 +74,7 @@ impl PoolClient {
         let done = work(&mut process, is_own)?;
         let mut pool = POOL.lock();
         pool.resting.push_back(IdleProcess { owner: self.id, program: self.program.clone(), process });
-        // The others may all be busy with slow formulas, so always keep this one.
+        // All other processes may be busy with slow formulas, so always keep this one.
         let is_over = pool.resting.len() > 1 && pool.resting.len() + pool.busy - 1 > ENGINES_KEPT_MAX;
         let surplus = pool.resting.pop_front_if(|_| is_over);
         drop(pool);

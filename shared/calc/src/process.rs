@@ -29,10 +29,11 @@ pub const FLAG: &str = "--evaluator";
 /// Exit code after a calculation that took too long or returned too much.
 const EXIT_LIMIT: u8 = 3;
 
-/// Number of CPU time checks per time limit period.
+/// Number of times that CPU usage is checked within the time limit.
 const LOOKS: u32 = 20;
 
-/// Maximum checks, so a calculation also stops if it gets less than a sixth of a CPU.
+/// Maximum number of checks, so that a calculation is also stopped if it receives less than one sixth of a
+/// CPU core.
 const WAITS_MAX: u32 = 6 * LOOKS;
 
 /// Maximum message size in bytes, in either direction. Must fit a whole document with its formulas.
@@ -43,8 +44,8 @@ const _: () = assert!(CALCULATED_CELLS_MAX * 24 < FRAME_BYTES_MAX as usize);
 /// The current binary, if its main function supports evaluator mode.
 static PROGRAM: OnceLock<Program> = OnceLock::new();
 
-/// Creates a subprocess's handler, which serves requests sequentially. The process exits if it returns no
-/// response.
+/// Creates the request handler for a subprocess. Requests are handled sequentially, and the process exits if
+/// the handler returns no response.
 pub type HandlerFactory = fn() -> Box<dyn FnMut(Vec<u8>) -> Option<Vec<u8>>>;
 
 /// A binary that can run as an evaluator, and its limits.
@@ -122,7 +123,8 @@ fn serve(work: HandlerFactory, memory_bytes: u64, at_most: Duration) -> Result<E
     Ok(ExitCode::SUCCESS)
 }
 
-/// Waits for a response until this process has used `at_most` CPU time, which takes longer on a busy machine.
+/// Waits for a response until this process has used the CPU time given by `at_most`. This takes more
+/// wall-clock time on a busy machine.
 fn recv_within_cpu_limit(
     values: &Receiver<Vec<u8>>,
     at_most: Duration,

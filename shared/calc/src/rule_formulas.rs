@@ -1,5 +1,5 @@
-//! Formula-based conditional formats. The engine gets an extra sheet per rule, with a copy of the formula at
-//! each cell the rule covers.
+//! Formula-based conditional formats. For each rule, an extra sheet is added to the engine, with a copy of
+//! the formula in every cell that the rule covers.
 
 use std::sync::Arc;
 

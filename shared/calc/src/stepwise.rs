@@ -20,8 +20,8 @@ const ITERATIONS_MAX: usize = 200;
 /// Relative change per iteration at which a number counts as converged.
 const TOLERANCE: f64 = 1e-12;
 
-/// Holds a model's real cells while constants replace them. The model's second-to-last sheet must have
-/// exactly one formula, used by no cell.
+/// Holds a model's original cells while they are temporarily replaced by constants. The model's
+/// second-to-last sheet must have exactly one formula, which must not be used by any cell.
 pub(super) struct StepwiseEvaluation {
     real: BTreeMap<Address, Cell>,
     /// Each sheet's formula strings.
@@ -116,8 +116,8 @@ pub(super) fn iterate(model: &mut Model<'_>, evaluate: impl Fn(&mut Model<'_>)) 
     let texts = model.workbook.shared_strings.len();
     circle.iter().for_each(|(at, _)| put(model, *at, Some(Cell::NumberCell { v: 0.0, s: 0 })));
     let mut is_found = false;
-    // The cycle may pass through other formulas that caught its error, so it must stay stable after those are
-    // recalculated.
+    // The cycle may include other formulas that caught the circular reference error, so its values must
+    // remain stable after those formulas are recalculated.
     for round in 0..ITERATIONS_MAX {
         let Some(iterations) = converge(model, &mut circle) else { break };
         is_found = round > 0 && iterations == 0;
@@ -133,9 +133,9 @@ pub(super) fn iterate(model: &mut Model<'_>, evaluate: impl Fn(&mut Model<'_>)) 
     model.workbook.shared_strings.truncate(texts);
 }
 
-/// Iterates a cycle's formulas until they converge. The model holds their values as constants before and
-/// after. Returns the number of iterations that changed a value, or `None` if they do not converge or they
-/// spill.
+/// Iterates the formulas in a cycle until they converge. Both before and after the call, the model holds
+/// their values as constants. Returns the number of iterations that changed a value, or `None` if the
+/// formulas spill or do not converge.
 fn converge(model: &mut Model<'_>, circle: &mut [(Address, Cell)]) -> Option<usize> {
     let mut steps = StepwiseEvaluation::enter_frozen(model);
     steps.real.extend(circle.iter().cloned());

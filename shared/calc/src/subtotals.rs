@@ -22,7 +22,7 @@ const EMPTY: &str = "RustiDocs_sheets!XFD1:XFD1";
 pub struct SkippedRows {
     /// Rows excluded by the shared filter.
     pub filtered: Vec<Range<u32>>,
-    /// Those plus hidden rows.
+    /// Rows that are either filtered out or hidden.
     pub hidden: Vec<Range<u32>>,
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rustidocs_sheet::action::{DimensionRange, SheetAction};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::exchange::csv::{self, TooSparse};
+use rustidocs_sheet::exchange::csv::{self, SparseSheetError};
 use rustidocs_sheet::grid::address::parse_cell;
 use rustidocs_sheet::{Axis, CellKey, CellRange, Filter, Position, SheetDocument, SheetEdit};
 use shared::limits::{CSV_SEPARATOR_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
@@ -50,7 +50,7 @@ impl Fixture {
 }
 
 #[test]
-fn basic_functions_evaluate() {
+fn evaluates_basic_functions() {
     let mut fixture = Fixture::new();
     for (n, typed) in ["1", "2", "3.5", "x", "TRUE"].iter().enumerate() {
         fixture.put(FIRST_SHEET, &format!("A{}", n + 1), typed);
@@ -165,7 +165,7 @@ fn text_reference_resolves_its_sheet_name() {
 }
 
 #[test]
-fn named_functions_get_the_same_corrections() {
+fn named_functions_are_rewritten_like_other_formulas() {
     let mut fixture = Fixture::new();
     let edit = fixture.document.name_formula("Shown", "=LAMBDA(x,\"is \"&x)").unwrap();
     fixture.apply_edit(edit);
@@ -189,7 +189,7 @@ fn rewritten_formulas_track_cells_and_keep_their_source() {
 }
 
 #[test]
-fn floating_point_residue_is_treated_as_zero() {
+fn cancellation_error_is_rounded_to_zero() {
     let mut fixture = Fixture::new();
     for (cell, typed) in [
         ("A1", "1234.56"),
@@ -272,7 +272,7 @@ fn overly_sparse_csv_export_is_limited_and_reported() {
     let filled: Vec<CellKey> = (0..1000).map(last).collect();
     assert_eq!(
         csv::write(&far, &filled, ',', &mut { CSV_SEPARATOR_BYTES_MAX }, |_, _| String::new()),
-        Err(TooSparse)
+        Err(SparseSheetError)
     );
 }
 

@@ -90,7 +90,7 @@ impl Values {
         self.sheets.get(sheet).unwrap_or(&none).differences(before.sheets.get(sheet).unwrap_or(&none))
     }
 
-    /// Returns true if cells with unchanged values may look different than with `before`, because conditional
+    /// Returns true if the formatting of unchanged cells may have changed since `before`, because conditional
     /// formats depend on other cells.
     pub fn needs_restyle(&self, before: &Values, sheet: &Sheet) -> bool {
         let is_changed = |id: &str| !self.changed_since(before, id).is_empty();

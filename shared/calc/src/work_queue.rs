@@ -19,7 +19,7 @@ pub(crate) type Slot = OnceLock<Arc<Values>>;
 
 /// The input of one calculation.
 #[derive(Default)]
-pub(crate) struct Work {
+pub(crate) struct CalcWorkItem {
     /// A workbook that replaces everything before it. It shares its cells with the caller's copy.
     pub(crate) load: Option<Workbook>,
     pub(crate) edits: Edits,
@@ -30,14 +30,14 @@ pub(crate) struct Work {
 
 /// Pending work, oldest first. It has at most one entry per live checkpoint, plus one.
 #[derive(Default)]
-pub(crate) struct WorkQueue(VecDeque<Work>);
+pub(crate) struct WorkQueue(VecDeque<CalcWorkItem>);
 
-impl Work {
+impl CalcWorkItem {
     pub(crate) fn has_changes(&self) -> bool {
         self.load.is_some() || !self.edits.is_empty()
     }
 
-    fn append(&mut self, later: Work) {
+    fn append(&mut self, later: CalcWorkItem) {
         if later.load.is_some() {
             *self = later;
         } else {
@@ -48,12 +48,12 @@ impl Work {
 }
 
 impl WorkQueue {
-    pub(crate) fn push(&mut self, work: Work) {
+    pub(crate) fn push(&mut self, work: CalcWorkItem) {
         self.0.push_back(work);
         self.merge();
     }
 
-    pub(crate) fn pop(&mut self) -> Option<Work> {
+    pub(crate) fn pop(&mut self) -> Option<CalcWorkItem> {
         self.merge();
         self.0.pop_front()
     }
@@ -63,7 +63,7 @@ impl WorkQueue {
     }
 
     pub(crate) fn has_changes(&self) -> bool {
-        self.0.iter().any(Work::has_changes)
+        self.0.iter().any(CalcWorkItem::has_changes)
     }
 
     fn merge(&mut self) {
@@ -85,7 +85,12 @@ mod tests {
         let (mut queue, mut slots) = (WorkQueue::default(), Vec::new());
         for row in 1..=5 {
             let (edits, slot) = ([(("s0".into(), row, 0), InputValue::Nothing)].into(), Arc::default());
-            queue.push(Work { load: None, edits, generation: row as u64, checkpoint: Arc::downgrade(&slot) });
+            queue.push(CalcWorkItem {
+                load: None,
+                edits,
+                generation: row as u64,
+                checkpoint: Arc::downgrade(&slot),
+            });
             slots.push(slot);
         }
         let _second = slots.into_iter().nth(1);

@@ -13,8 +13,8 @@ use shared::limits::ENGINES_KEPT_MAX;
 
 const LONG: Duration = Duration::from_secs(60);
 
-/// Returns the binary with barely more memory than it and the engine's stack need, and a two-second
-/// calculation limit.
+/// Returns the evaluator program with a two-second calculation limit and barely enough memory for the binary
+/// and the engine's stack.
 fn limited_program() -> Program {
     Program { memory_bytes: 1 << 30, seconds: 2, ..Program::new(workspace_binary(SERVER)) }
 }
@@ -69,7 +69,7 @@ fn assert_hits_limit(what: &str, hostile: &[String]) {
 }
 
 #[test]
-fn doubling_string_chain_hits_the_limit() {
+fn exponential_string_growth_hits_the_limit() {
     assert_hits_limit("a chain of &", &chain("xx", 60, |above| format!("={above}&{above}")));
 }
 
@@ -140,7 +140,7 @@ fn wrong_evaluator_binary_returns_a_limit_error() {
 }
 
 #[test]
-fn engine_exits_with_its_evaluator() {
+fn engine_exits_when_evaluator_is_dropped() {
     const SECONDS: u64 = 3_599;
     let mut fixture =
         Fixture::with_program(Program { seconds: SECONDS, ..Program::new(workspace_binary(SERVER)) });
@@ -151,7 +151,7 @@ fn engine_exits_with_its_evaluator() {
 }
 
 #[test]
-fn workbooks_share_processes_without_mixing_values() {
+fn workbooks_sharing_a_process_are_isolated() {
     const SECONDS: u64 = 3_598;
     let program = Program { seconds: SECONDS, ..Program::new(workspace_binary(SERVER)) };
     let mut fixtures: Vec<Fixture> =
@@ -160,7 +160,8 @@ fn workbooks_share_processes_without_mixing_values() {
         fixture.fill_column(0, &[format!("=B1+{number}")]);
         assert_eq!(fixture.displayed(0, 0), number.to_string());
     }
-    // The last workbooks still have their processes; the first ones reuse processes from other workbooks.
+    // The most recently used workbooks still have their own processes, while the earlier ones reuse processes
+    // from other workbooks.
     for (number, fixture) in fixtures.iter_mut().enumerate().rev() {
         fixture.fill_column(1, &["100".to_owned()]);
         assert_eq!(fixture.displayed(0, 0), (100 + number).to_string());
@@ -168,7 +169,7 @@ fn workbooks_share_processes_without_mixing_values() {
     assert_eq!(count_processes(SECONDS), ENGINES_KEPT_MAX);
 }
 
-/// Counts the processes that have this last argument.
+/// Counts the processes whose last command-line argument is the given value.
 fn count_processes(argument: u64) -> usize {
     let processes = std::fs::read_dir("/proc").unwrap().filter_map(Result::ok);
     let lines = processes.filter_map(|process| std::fs::read(process.path().join("cmdline")).ok());

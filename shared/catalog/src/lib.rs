@@ -12,7 +12,8 @@ use shared::limits::DOCUMENTS_LISTED_MAX;
 use shared::names::{DocumentId, workspace_key};
 use shared::resp::Value;
 
-/// How long a deletion is remembered. A client offline for less than this cannot resurrect the document.
+/// How long a deleted document's tombstone is kept. A client that was offline for less than this time cannot
+/// resurrect the document.
 const TOMBSTONE: Duration = Duration::from_secs(7 * 24 * 3_600);
 
 /// Maximum attempts to create a document. An attempt fails on a concurrent write or slot migration.
@@ -35,14 +36,14 @@ impl Catalog {
         Catalog { client }
     }
 
-    /// Creates and lists a document. Returns false if the id is in use. A deleted document's id can be
-    /// reused. Any `content` commands run in the same transaction and require that the document has no edits
-    /// yet.
+    /// Creates a document and adds it to its workspace's list. Returns false if the id is in use. A deleted
+    /// document's id can be reused. Any `content` commands run in the same transaction and require that the
+    /// document has no edits yet.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Unsafe`] if a primary's settings could lose the write. Another [`ClientError`] if the
-    /// cluster is unreachable or rejects a command.
+    /// [`ClientError::Unsafe`] if a primary is configured in a way that could lose the write, or a different
+    /// [`ClientError`] if the cluster is unreachable or rejects a command.
     pub async fn create(&self, meta: &Meta, content: Vec<Command>) -> Result<bool, ClientError> {
         let (id, key, has_content) = (&meta.id, meta.id.meta_key(), !content.is_empty());
         self.client.check_settings(&key).await?;
@@ -95,8 +96,8 @@ impl Catalog {
         self.find_existing(&self.ids(workspace, offset, last).await?).await
     }
 
-    /// Like [`Catalog::list`], but only documents that match a search. Scans the workspace's titles until it
-    /// has enough.
+    /// Like [`Catalog::list`], but returns only documents that match a search. Scans the workspace's titles
+    /// until enough matches are found.
     ///
     /// # Errors
     /// Fails if the cluster request fails.
@@ -110,7 +111,8 @@ impl Catalog {
         if search.is_empty() {
             return self.list(workspace, offset, limit).await;
         }
-        // Fetch all ids at once. Between two requests, an edit could move a document past the scan.
+        // Fetch all ids at once. With multiple requests, an edit could reorder the list and cause the scan to
+        // miss a document.
         let ids = self.ids(workspace, 0, usize::MAX).await?;
         let (mut documents, mut skipped) = (Vec::new(), 0);
         for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
@@ -173,8 +175,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Unsafe`] if a primary's settings could lose the write. Another [`ClientError`] if the
-    /// cluster is unreachable or rejects a command.
+    /// [`ClientError::Unsafe`] if a primary is configured in a way that could lose the write, or a different
+    /// [`ClientError`] if the cluster is unreachable or rejects a command.
     pub async fn set(&self, id: &DocumentId, fields: &[(&str, &str)]) -> Result<bool, ClientError> {
         let key = id.meta_key();
         self.client.check_settings(&key).await?;
@@ -261,12 +263,13 @@ impl Catalog {
         ChangeTopic::List(workspace).publish(&self.client);
     }
 
-    /// Marks a document as deleted without needing memory: removes all its fields but [`LAST_FIELD`].
+    /// Marks a document as deleted without allocating server memory, by removing all of its fields except
+    /// [`LAST_FIELD`].
     async fn strip(&self, meta: &str) -> Result<(), ClientError> {
         let fields = self.client.call(Command::new("HKEYS").key(meta).idempotent()).await?;
         let fields = fields.elements().unwrap_or_default().iter().filter_map(Value::as_bytes);
         let others = fields.filter(|field| *field != LAST_FIELD.as_bytes());
-        // `HDEL` needs a field even if no others remain.
+        // `HDEL` requires at least one field argument, even if there is nothing left to remove.
         let remove = others.fold(Command::new("HDEL").key(meta).arg("title"), Command::arg);
         self.client.call(remove.idempotent()).await.map(drop)
     }

@@ -14,23 +14,23 @@ pub struct ClusterReport {
     pub last_backup: Option<u64>,
 }
 
-/// The nodes that share a hostname, or an IP address if they announce none.
+/// A group of nodes that share a hostname, or that share an IP address if they do not announce a hostname.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MachineReport {
     /// The hostname or IP address.
     pub name: String,
-    /// True if all its nodes respond.
+    /// True if all nodes on this machine respond.
     pub is_up: bool,
-    /// Number of slots owned by its primaries, out of 16,384.
+    /// Number of slots owned by the primaries on this machine, out of 16,384.
     pub slots: usize,
-    /// Its replicas of primaries that own slots.
+    /// The replicas on this machine, excluding those whose primary owns no slots.
     pub replicas: Vec<ReplicaReport>,
 }
 
 /// A replica on a machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReplicaReport {
-    /// The machine that hosts its primary.
+    /// The machine that hosts this replica's primary.
     pub of: String,
     /// Replication lag in bytes. `None` if it is not currently replicating.
     pub lag_bytes: Option<u64>,

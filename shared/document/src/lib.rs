@@ -47,7 +47,7 @@ pub use guard::{ApplyOutcome, Document, rebuild};
 pub use roots::META;
 use shared::protocol::state_vector::ClientId;
 pub use text::TextDocument;
-pub use update::{BadUpdate, ClockRange, UpdateSummary, validate};
+pub use update::{ClockRange, UpdateSummary, UpdateValidationError, validate};
 
 /// Yjs client id for documents that are only merged and read, never edited locally.
 pub const READ_ONLY_CLIENT: ClientId = 0;
@@ -62,7 +62,7 @@ pub enum DocumentKind {
     Sheet,
 }
 
-/// Properties set at document creation, which every replica in a service must know.
+/// Properties that are set when a document is created, and are required by every replica in a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DocumentOptions {
     /// The document kind.

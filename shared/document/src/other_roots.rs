@@ -1,8 +1,8 @@
 //! Document data outside the text or sheets. The web and desktop apps do not display it, so it can be listed
 //! and removed.
 //!
-//! This covers the contents of other root types and misplaced data in the document's own: keys, formats and
-//! values in `content`, or children of a spreadsheet map.
+//! This includes the contents of other root types, as well as misplaced data in the document's own roots:
+//! keys, formatting and values in `content`, or children of a spreadsheet map.
 
 use serde::Serialize;
 use shared::limits::{ROOT_NAME_CHARS_MAX, ROOT_USUAL_BYTES_MAX, ROOTS_LISTED_MAX, UPDATE_CLIENTS_MAX};
@@ -11,7 +11,7 @@ use shared::protocol::lib0::write_number;
 use super::DocumentKind;
 use super::guard::{Items, Lists};
 use super::roots::{CONTENT, META, OF_SHEET};
-use super::update::BadUpdate;
+use super::update::UpdateValidationError;
 use super::update::content::ItemContent;
 use super::update::parser::{BlockKind, Parent, UpdateBlock};
 
@@ -32,7 +32,7 @@ pub struct OtherRoots {
 /// A root type that holds additional data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 pub struct OtherRoot {
-    /// Its name, truncated to [`ROOT_NAME_CHARS_MAX`] characters, with control characters removed.
+    /// The root's name, truncated to [`ROOT_NAME_CHARS_MAX`] characters, with control characters removed.
     pub name: String,
     /// Approximate size of its additional data.
     pub bytes: usize,
@@ -48,8 +48,8 @@ struct RootBlocks<'l, 'a> {
 ///
 /// # Errors
 ///
-/// The bytes are not a valid document.
-pub fn list(kind: DocumentKind, document: &[u8]) -> Result<OtherRoots, BadUpdate> {
+/// Fails if the bytes are not a valid document.
+pub fn list(kind: DocumentKind, document: &[u8]) -> Result<OtherRoots, UpdateValidationError> {
     let lists = Lists::read(kind, document)?;
     let items = lists.items();
     let mut roots: Vec<_> = find(kind, &lists, &items).map(|found| found.root).collect();
@@ -64,12 +64,12 @@ pub fn list(kind: DocumentKind, document: &[u8]) -> Result<OtherRoots, BadUpdate
 ///
 /// # Errors
 ///
-/// The bytes are not a valid document.
+/// Fails if the bytes are not a valid document.
 pub fn removal_updates(
     kind: DocumentKind,
     document: &[u8],
     name: Option<&str>,
-) -> Result<Vec<Vec<u8>>, BadUpdate> {
+) -> Result<Vec<Vec<u8>>, UpdateValidationError> {
     let lists = Lists::read(kind, document)?;
     let items = lists.items();
     let wanted = find(kind, &lists, &items).filter(|found| name.is_none_or(|name| found.root.name == name));

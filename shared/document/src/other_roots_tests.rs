@@ -138,7 +138,7 @@ fn spreadsheet_rejects_extra_roots() {
         let mut document = merge_updates(DocumentKind::Sheet, std::slice::from_ref(&sheet));
         assert_eq!((document.accept(&name), document.extra_blocks()), (Ok(ApplyOutcome::New), 0));
         let before = document.snapshot().unwrap();
-        assert_eq!(document.accept(&update), Err(BadUpdate::OutsideSheets), "{root}");
+        assert_eq!(document.accept(&update), Err(UpdateValidationError::OutsideSheets), "{root}");
         assert_eq!(document.snapshot().unwrap(), before);
 
         assert_eq!(document.apply(&update), Ok(ApplyOutcome::New));

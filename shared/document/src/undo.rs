@@ -15,7 +15,8 @@ use super::guard::{Document, EnginePanic, LOCAL};
 /// Edits less than this many milliseconds apart form one undo step (Yjs `captureTimeout`).
 const STEP_MS: u64 = 500;
 
-/// Origin of an edit that corrects the previous one. Undo tracks it, and observers see it.
+/// Transaction origin for an edit that corrects the previous edit. These edits are tracked for undo and
+/// reported to observers.
 pub(crate) const AMENDMENT: &str = "amendment";
 
 const OBSERVER: &str = "undo";
@@ -67,7 +68,7 @@ impl Undo {
         Undo { manager, now_ms }
     }
 
-    /// Sets the time before an edit.
+    /// Sets the undo manager's clock. Call this before an edit.
     pub(crate) fn tick(&self, now_ms: u64) {
         self.now_ms.fetch_max(now_ms.max(1), Ordering::Relaxed);
     }
@@ -77,8 +78,8 @@ impl Undo {
     pub(crate) fn end_step(&mut self, document: &Document, scope: &impl AsRef<Branch>) {
         let steps = self.manager.undo_stack();
         if steps.len() >= UNDO_STEPS_MAX {
-            // The manager can only clear all steps at once. Doing so lets the engine free the content they
-            // deleted.
+            // The undo manager cannot drop individual steps, only clear all of them. Clearing lets the merge
+            // engine free the content that those steps deleted.
             let (older, newer) = steps.split_at(UNDO_STEPS_MAX / 2);
             let of = |steps: &[StackItem<()>]| {
                 Undo::new(document, scope, steps.iter().cloned().map(ListUndoEntry))

@@ -36,7 +36,8 @@ pub fn apply(
     // For a script, one command is one undo step.
     let is_script = matches!(command.operation, Operation::SetValues { .. } | Operation::AppendRows { .. });
     let mut outcome = dispatch(document, values, user, command)?;
-    // Peers must not build on a partial command, such as a new row that is not yet part of its table.
+    // Publish the command as one update, so peers never edit on top of an intermediate state, such as a new
+    // row that is not yet part of its table.
     outcome.edit.merge_updates(0).map_err(EditError::from)?;
     if !is_script && !outcome.edit.extended_totals.is_empty() {
         document.split_totals_undo_step();
@@ -58,7 +59,7 @@ fn dispatch(
     document.set_personal_filters(&user.own_filters);
     document.set_author(user.id);
     document.set_writer(&user.name, user.seen.clone());
-    // These do not depend on their sheet, which may have been deleted.
+    // These operations do not need the command's sheet, which may have been deleted.
     let is_anywhere = matches!(
         operation,
         Operation::Undo | Operation::Redo | Operation::AddSheet | Operation::ResolveConflicts { .. }
@@ -86,7 +87,8 @@ fn dispatch(
             let (copied, html) =
                 ClipboardCells::capture(document, values, &sheet, range, cut && user.can_write())?;
             let content = ClipboardContent { text: copied.text().to_owned(), html };
-            // A read-only user can only paste elsewhere, so the external formats suffice.
+            // A read-only user cannot paste into this document, so only the system clipboard formats are
+            // needed.
             user.clipboard = user.can_write().then_some(copied);
             return Ok(CommandOutcome { copied: Some(content), ..CommandOutcome::default() });
         }
@@ -129,7 +131,8 @@ fn dispatch(
             return Ok(outcome);
         }
         Operation::Type { at, text } => {
-            // API clients get an error. Users do not, because they may have typed this hours ago.
+            // Writing to a deleted cell is an error for API clients. Input from interactive users is kept,
+            // because it may have been typed hours ago.
             if let Some(key) = scope.deleted_cell(&at).filter(|_| user.seen.is_some()) {
                 return Ok(document
                     .type_into_deleted(&sheet, key, &text)?

@@ -66,9 +66,9 @@ pub enum Operation {
     AddRule { range: RangeRef, test: Test, values: Vec<String>, style: Box<Style> },
     /// Removes the conditional format with this id.
     RemoveRule { rule: String },
-    /// Copies the first row or column of a range to the rest of it.
+    /// Fills a range with copies of its first row or column.
     Fill { range: RangeRef, axis: Axis },
-    /// Inserts as many rows or columns as the range spans, before it.
+    /// Inserts rows or columns before the range. The number inserted equals the number the range spans.
     Insert { range: RangeRef, axis: Axis },
     /// Deletes the rows or columns of a range.
     Delete { range: RangeRef, axis: Axis },
@@ -78,7 +78,7 @@ pub enum Operation {
     Show { range: RangeRef, axis: Axis },
     /// Sets row height or column width.
     Resize { range: RangeRef, axis: Axis, pixels: f64 },
-    /// Sets the user's own part of a cell's note. An empty string removes it.
+    /// Sets the current user's entry in a cell's note. An empty string removes the entry.
     Note { at: CellRef, text: String },
     /// Deletes the notes in a range.
     DeleteNotes { range: RangeRef },
@@ -113,8 +113,8 @@ pub enum Operation {
     ChangeSheet { change: SheetChange },
     /// Creates a table from a range, or from the region around a single cell. The first row is the header.
     MakeTable { range: RangeRef },
-    /// Freezes the rows above a cell and the columns before it (at A1, the first row). If any are already
-    /// frozen, unfreezes them all.
+    /// Freezes the rows above a cell and the columns to its left. At A1, freezes the first row. If any rows
+    /// or columns are already frozen, unfreezes them instead.
     FreezePanes { at: CellRef },
     /// Lays out the sheet's pages for printing.
     Print,
@@ -146,8 +146,8 @@ pub enum Operation {
         #[serde(default)]
         cut: bool,
     },
-    /// Pastes the user's copied cells if `text` matches them, otherwise the tables in `html`, otherwise
-    /// `text`.
+    /// Pastes into the sheet. Uses the cells the user last copied if they match `text`, and otherwise falls
+    /// back to the tables in `html`, then to `text`.
     Paste {
         range: RangeRef,
         text: String,
@@ -184,7 +184,8 @@ impl Operation {
         Command { sheet: sheet.to_owned(), operation: self }
     }
 
-    /// Returns true if it requires write access. Read-only users can copy and use personal filters.
+    /// Returns true if the operation requires write access. Read-only users can still copy cells and use
+    /// personal filters.
     pub fn is_edit(&self) -> bool {
         match self {
             Operation::Copy { .. } | Operation::Print => false,
@@ -213,8 +214,8 @@ impl Operation {
 }
 
 impl Command {
-    /// Adjusts the references in the command's formula. The user wrote them against the layout in `seen`, and
-    /// others may have moved cells since.
+    /// Adjusts the references in the command's formula. They were written against the cell layout in `seen`,
+    /// and other users may have moved cells since then.
     pub fn rebase(&mut self, seen: &Workbook, now: &Workbook) {
         if let Ok(scope) = SheetScope::new(seen, &self.sheet)
             && let Some(formula) = self.operation.formula()

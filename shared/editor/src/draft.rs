@@ -1,4 +1,5 @@
-//! Keeps the references in an unfinished formula correct while others insert, delete, move and rename.
+//! Keeps the references in a partially typed formula correct during concurrent inserts, deletes, moves and
+//! renames.
 
 use rustidocs_sheet::{KnownMoves, SheetId, Workbook, formula};
 
@@ -7,11 +8,11 @@ use rustidocs_sheet::{KnownMoves, SheetId, Workbook, formula};
 pub struct Draft {
     /// The sheet containing the cell being edited.
     home: SheetId,
-    /// The text before cells moved.
+    /// The formula text as displayed before any cells moved.
     shown: String,
     whole: Prefix,
     known: KnownMoves,
-    /// The text before each marker.
+    /// The formula prefix up to each tracked offset.
     marks: Vec<Option<Prefix>>,
 }
 
@@ -19,15 +20,15 @@ pub struct Draft {
 #[derive(Debug)]
 struct Prefix {
     stored: String,
-    /// Number of parentheses the stored form closes but the user has not yet.
+    /// Number of parentheses that the user has left open. The stored form closes them automatically.
     open: usize,
     /// An unterminated quoted string.
     quote: String,
 }
 
 impl Draft {
-    /// Resolves the text's references in this workbook. `marks` are character offsets to track, such as the
-    /// caret. Returns `None` if the text is not a formula or cannot become one.
+    /// Resolves the text's references in the given workbook. `marks` are character offsets to track, such as
+    /// the caret. Returns `None` if the text is not a formula or cannot be completed to a valid formula.
     pub fn new(text: &str, marks: &[usize], workbook: &Workbook, home: &SheetId) -> Option<Draft> {
         let prefix = |text: &str| Prefix::parse(text, workbook, home);
         let whole = prefix(Some(text).filter(|text| text.starts_with('='))?)?;
@@ -50,8 +51,8 @@ impl Draft {
         Some((text, marks))
     }
 
-    /// Returns true if the caret, a character offset, is inside or at the end of a reference. `A1` may be an
-    /// unfinished `A12`, so the formula must keep its old layout until the caret moves away.
+    /// Returns true if the caret (a character offset) is inside or at the end of a reference. `A1` may be a
+    /// partially typed `A12`, so references must not be rewritten until the caret moves away.
     pub fn is_in_reference(text: &str, caret: usize, workbook: &Workbook, home: &str) -> bool {
         let caret: usize = text.chars().take(caret).map(char::len_utf8).sum();
         let references = formula::references::reference_highlights(text, workbook, home);

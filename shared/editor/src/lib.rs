@@ -29,8 +29,8 @@
 //! - [`values`]: rows of values from API clients. [`text`]: text document commands.
 //! - [`limits`]: command size limits in a shared process.
 //! - [`comments`]: threads on text and cells, and suggestions.
-//! - [`draft`]: keeps an unfinished formula's references correct while others move cells.
-//! - `oracle` (feature `testing`): models the intent of users concurrently editing a price list.
+//! - [`draft`]: keeps the references in a partially typed formula correct while other users move cells.
+//! - `oracle` (feature `testing`): a test model that predicts the result of concurrent edits to a price list.
 
 mod apply;
 pub mod command;

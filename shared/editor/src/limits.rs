@@ -12,13 +12,15 @@ use shared::limits::{
 
 use crate::outcome::CommandRejection;
 
-/// Maximum number of cells a browser can copy. The service holds them per browser until the next copy.
+/// Maximum number of cells a web client can copy. The service keeps each client's copied cells in memory
+/// until that client copies again.
 const COPIED_CELLS_MAX: usize = 20_000;
 
-/// Maximum bytes of text an action can generate before its exact length is checked.
+/// Maximum number of bytes of text an action can generate before the exact length is checked.
 const MADE_BYTES_MAX: usize = 4 * LONG_MESSAGE_BYTES_MAX;
 
-/// Maximum total size in bytes of a user's filter conditions. The service holds them per browser.
+/// Maximum total size in bytes of a user's filter conditions. The service stores them separately for each web
+/// client.
 const OWN_FILTER_BYTES_MAX: usize = 4 * FILTER_BYTES_MAX;
 
 /// Limits on a user's commands. Exceeding them fails with [`EditError::TooLarge`].
@@ -26,8 +28,8 @@ const OWN_FILTER_BYTES_MAX: usize = 4 * FILTER_BYTES_MAX;
 pub enum CommandLimits {
     /// A single-user process, such as the desktop app. Only the workbook limits apply.
     Alone,
-    /// A multi-user process, such as the service, where others share the memory and wait while a command
-    /// runs.
+    /// A multi-user process, such as the service, where memory is shared and a running command blocks other
+    /// users.
     Shared,
 }
 
@@ -98,7 +100,8 @@ fn check(fits: bool) -> Result<(), CommandRejection> {
     if fits { Ok(()) } else { Err(EditError::TooLarge.into()) }
 }
 
-/// Rejects styling too many individual cells. An entire row or column has a single style.
+/// Rejects a command that formats too many individual cells. An entire row or column only needs a single
+/// style.
 fn check_styled(range: CellRange) -> Result<(), CommandRejection> {
     check(match (range.rows() == Axis::Row.count(), range.cols() == Axis::Col.count()) {
         (true, true) => true,
@@ -108,7 +111,7 @@ fn check_styled(range: CellRange) -> Result<(), CommandRejection> {
     })
 }
 
-/// Rejects filters too large for a browser or the service.
+/// Rejects personal filters that are too large for the web client or the service to handle.
 fn check_filters(sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandRejection> {
     let rows: usize = own.values().map(|own| own.hidden.len()).sum();
     let hidden = own.get(sheet.id()).map(|own| own.hidden.iter()).into_iter().flatten();
@@ -126,8 +129,8 @@ fn check_filters(sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandReje
     check(rows <= VIEWER_FILTERED_ROWS_MAX && runs <= SHEET_SIZE_RUNS_MAX && bytes <= OWN_FILTER_BYTES_MAX)
 }
 
-/// Rejects copying too many cells, or more text than a browser can paste. Number formats count too, since a
-/// short number can have a long format.
+/// Rejects a copy that has too many cells, or more text than a web client can paste. Number formats count
+/// toward the limit, since a short number can have a long format.
 fn check_copy(
     sheet: &Sheet,
     values: &Values,
@@ -203,7 +206,7 @@ fn check_style(change: &StyleChange) -> Result<(), CommandRejection> {
     check(fits)
 }
 
-/// Estimated size of a table on the clipboard. May be slightly high, but never low.
+/// Estimated size of a table on the clipboard. May slightly overestimate, but never underestimates.
 struct TableSize {
     rows: usize,
     cols: usize,
@@ -237,7 +240,7 @@ impl TableSize {
     }
 }
 
-/// Returns the text after the first field, which is empty or starts with a tab or newline.
+/// Returns the text after the first field. The result is either empty or starts with a tab or newline.
 fn after_field(text: &str) -> &str {
     let after_quotes = |inside: &str| {
         let mut from = 0;
@@ -291,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn action_limits_rows_and_individual_cells() {
+    fn action_on_too_many_rows_or_cells_is_rejected() {
         let document = SheetDocument::new(7).unwrap();
         let fits = |action| CommandLimits::Shared.check(&document.workbook().sheets()[0], &action).is_ok();
         let insert = |count| SheetAction::Insert(DimensionRange { axis: Axis::Row, at: 0, count });
@@ -304,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn copy_limits_cell_count_and_displayed_text() {
+    fn copying_too_many_cells_or_too_much_text_is_rejected() {
         let mut document = SheetDocument::new(7).unwrap();
         document.paste_text("s0", range("A1", "A1"), &"1\n".repeat(COPIED_CELLS_MAX + 1)).unwrap();
         let copies = |document: &SheetDocument, range| {
@@ -338,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn paste_limits_filled_cells() {
+    fn paste_that_fills_too_many_cells_is_rejected() {
         let fits = |into, text: &str| check_paste(into, text, None).is_ok();
         let lines = "1\t2\r\n".repeat(40_000);
         assert!(fits(range("A1", "A1"), &lines) && fits(range("A1", "B1048576"), &lines));

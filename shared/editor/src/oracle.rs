@@ -1,5 +1,5 @@
-//! An intent oracle for tests and the simulation: users edit a price list while a simple model tracks the
-//! records and totals they intended. Its functions panic on failure.
+//! A test oracle, also used by the simulation. Simulated users edit a price list while a simple model tracks
+//! the expected records and totals. The functions in this module panic on failure.
 //!
 //! Users never write to the same cell, or to a row that another user deletes. Rows only move within the list;
 //! the sheet crate tests other moves.
@@ -18,7 +18,7 @@ use crate::{CommandOutcome, CommandRejection, EditorUser, apply};
 pub const USERS: usize = 3;
 const RECORDS: usize = 6;
 
-/// Columns of the list, and of the adjacent labels and total.
+/// Column indexes for the price list, and for the labels and total next to it.
 const NAME: usize = 0;
 const PRICE: usize = 1;
 const SHARE: usize = 2;
@@ -30,7 +30,7 @@ const TOTAL: usize = 6;
 pub const STRUCTURAL: [&str; 9] =
     ["sort", "move", "insert", "insert_after", "delete", "append_rows", "type", "set_values", "define_name"];
 
-/// The intended effect of a command on the records.
+/// The change that a command is expected to make to the records.
 #[derive(Debug)]
 enum Intent {
     Nothing,
@@ -39,12 +39,12 @@ enum Intent {
     Delete(String, String),
 }
 
-/// The kind of price list. Each has a name, a chart and a conditional format.
+/// The kind of price list. Every kind includes a defined name, a chart and a conditional format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PriceListKind {
     /// Plain cells with a total below them.
     Plain,
-    /// A table with shares and running totals, and a total beside it.
+    /// A table with share-of-total and running-total columns, and a grand total next to the table.
     Table,
     /// A table of values only.
     TableWithoutFormulas,
@@ -54,9 +54,9 @@ pub enum PriceListKind {
 pub struct ListEditor {
     /// The replica.
     pub document: SheetDocument,
-    /// Updates for the other users.
+    /// Updates waiting to be sent to the other users.
     pub outbox: Vec<Vec<u8>>,
-    /// The requests so far, for a failure report.
+    /// Log of the requests sent so far, included in failure reports.
     pub trace: Vec<String>,
     list: PriceListKind,
     index: usize,
@@ -162,7 +162,7 @@ impl ListEditor {
         from[(self.random)(from.len() as u64) as usize].clone()
     }
 
-    /// Returns the requests a user would send for a command, and their intended effect.
+    /// Returns the requests a user would send for a command, and the expected change to the records.
     fn example(&mut self, name: &str) -> (Vec<Value>, Intent) {
         let (view, user, is_table) = (View(&self.document), self.index, self.list != PriceListKind::Plain);
         let rows = view.record_rows();
@@ -195,7 +195,7 @@ impl ListEditor {
             }
             "append_rows" => return adds(vec![insert(last + 1), enter(last + 1)]),
             "insert" => {
-                // A row above a plain list falls outside its total.
+                // A row inserted above a plain list would not be included in the total.
                 let row = any.max(first + usize::from(!is_table));
                 return adds(vec![insert(row), enter(row)]);
             }
@@ -211,7 +211,7 @@ impl ListEditor {
                     Intent::Delete(record, label),
                 );
             }
-            // Undo and redo follow the other commands.
+            // Undo and redo are exercised separately, after the other commands.
             "delete" | "undo" | "redo" => return (Vec::new(), Intent::Nothing),
             "sort" => {
                 let by = json!([{"col": self.pick(&["A", "B"]), "down": self.pick(&[true, false])}]);
@@ -256,11 +256,11 @@ impl ListEditor {
     }
 }
 
-/// Checks a fully synced replica against the users' intent.
+/// Checks that a fully synced replica contains the expected result of the users' edits.
 ///
-/// A user who reorders rows and then deletes one, both concurrently with another user's edit, can delete a
-/// label other than the one next to the record. That must be listed as a conflict. Otherwise the run
-/// `is_conflict_free`.
+/// If a user reorders rows and then deletes a row, both concurrently with another user's edit, the deleted
+/// label may not be the one next to the record. This must be reported as a conflict. Set `is_conflict_free`
+/// for runs in which this does not happen.
 pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free: bool) {
     let (view, list, conflicts) =
         (View(document), editors[0].list, document.conflicts(&Default::default()).conflicts);

@@ -31,13 +31,15 @@ pub struct ClipboardContent {
 /// A side effect of a command that the user may not expect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CommandNotice {
-    /// Undo or redo skipped a part that others have since edited.
+    /// Undo or redo was only partly applied, because other users have since edited some of the affected
+    /// content.
     Partial,
     /// A merge cleared this many cells.
     Emptied(usize),
     /// The value was entered even though it is not in the cell's drop-down list.
     Unlisted,
-    /// The total in this cell was extended to include a new value. If several were, this is the first.
+    /// The total in this cell was extended to include a new value. If several totals were extended, only the
+    /// first is reported.
     Extended(Position),
     /// Text was replaced.
     Replaced {
@@ -78,25 +80,26 @@ pub enum CommandRejection {
     /// One of several values was rejected.
     #[error("{reason}")]
     Value {
-        /// Its zero-based row and column within the values.
+        /// The zero-based row and column of the rejected value within the input.
         at: Position,
         /// The reason.
         reason: Box<CommandRejection>,
     },
-    /// A position is past the end of the text, which has this many characters.
+    /// A position is past the end of the text. Contains the text length in characters.
     #[error("the text has only {0} characters")]
     BeyondText(usize),
     /// The search text was not found.
     #[error("the text was not found")]
     NotFound,
-    /// The search text occurs this many times, and the command does not target all matches.
+    /// The search text occurs more than once, but the command does not target all matches. Contains the
+    /// number of matches.
     #[error("the text was found {0} times: use a more specific search, or set \"all\": true")]
     Ambiguous(usize),
     /// The command specifies no text location, or more than one.
     #[error("specify exactly one location: {0}")]
     NoPlace(&'static str),
-    /// The document belongs to a rich-text editor or another application, and plain text would end up outside
-    /// its content.
+    /// The document was created by a rich-text editor or another application, so inserted plain text would
+    /// not be part of its content.
     #[error("this document is not plain text")]
     NotPlainText,
     /// A color is malformed.

@@ -55,7 +55,7 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if there is none.
+    /// [`EditError::NoSheet`] if no sheet matches.
     pub fn new(workbook: &'w Workbook, sheet: &str) -> Result<SheetScope<'w>, CommandRejection> {
         let found = match sheet {
             "" => workbook.sheets().first(),
@@ -68,7 +68,7 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::Gone`] if it was deleted or is out of bounds.
+    /// [`CommandRejection::Gone`] if the row or column was deleted or is out of bounds.
     pub fn index(&self, axis: Axis, index: &Index) -> Result<usize, CommandRejection> {
         let lines = self.sheet.dimension(axis);
         let position = match index {
@@ -88,7 +88,7 @@ impl<'w> SheetScope<'w> {
     ///
     /// # Errors
     ///
-    /// [`CommandRejection::Gone`] if it was deleted, or [`CommandRejection::NoCell`] if the address is
+    /// [`CommandRejection::Gone`] if the cell was deleted, or [`CommandRejection::NoCell`] if the address is
     /// invalid.
     pub fn cell(&self, cell: &CellRef) -> Result<Position, CommandRejection> {
         match cell {
@@ -164,7 +164,7 @@ impl From<CellRange> for RangeRef {
     }
 }
 
-/// The first cell of each of these rows or columns.
+/// Converts a span of rows or columns to the range that covers the first cell of each.
 impl From<DimensionRange> for RangeRef {
     fn from(DimensionRange { axis, at, count }: DimensionRange) -> RangeRef {
         let [active, extent] = [at, at + count.saturating_sub(1)].map(|at| match axis {

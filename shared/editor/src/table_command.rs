@@ -18,8 +18,8 @@ use crate::reference::{Index, RangeRef};
 #[serde(tag = "what", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TableOperation {
-    /// Sorts a table's rows. With `header`, the first row stays in place. If the field is omitted, the editor
-    /// guesses.
+    /// Sorts a table's rows. If `header` is true, the first row stays in place. If it is omitted, the header
+    /// row is detected automatically.
     Sort {
         range: RangeRef,
         by: Vec<SortBy>,
@@ -41,8 +41,8 @@ pub enum TableOperation {
     ShowAll,
     /// Restores the user's personal filter, for example after reconnecting.
     Restore(StoredFilter),
-    /// Extends the series in `from` across `into`, or just `copies` it. Without `into`, fills down to the end
-    /// of the adjacent column.
+    /// Extends the series in `from` across `into`, or repeats the values if `copies` is set. If `into` is
+    /// omitted, fills down to the end of the adjacent column.
     #[serde(rename = "continue")]
     Autofill {
         from: RangeRef,
@@ -51,9 +51,10 @@ pub enum TableOperation {
         #[serde(default)]
         copies: bool,
     },
-    /// Inserts as many rows or columns as the range spans, after it.
+    /// Inserts rows or columns after the range. The number inserted equals the number the range spans.
     InsertAfter { range: RangeRef, axis: Axis },
-    /// Moves a range's rows or columns to before `to`. If omitted, moves them one step forward, or `back`.
+    /// Moves a range's rows or columns to just before `to`. If `to` is omitted, moves them forward by one
+    /// position, or backward if `back` is set.
     Move {
         range: RangeRef,
         axis: Axis,
@@ -66,8 +67,8 @@ pub enum TableOperation {
     Freeze { axis: Axis, count: usize },
     /// Changes the grouping of a range's rows or columns.
     Outline { range: RangeRef, axis: Axis, change: OutlineChange },
-    /// Fits columns to their content. Only the front end knows its font, so it supplies the width of each
-    /// column's longest text in pixels, or 0 for an empty column.
+    /// Autofits columns to their content. Font metrics are only available in the front end, so it supplies
+    /// the pixel width of each column's longest text, or 0 for an empty column.
     Fit { widths: Vec<(Index, f64)> },
 }
 
@@ -122,7 +123,7 @@ pub struct StoredFilter {
 }
 
 impl TableOperation {
-    /// Returns true if it changes a filter, possibly a personal one.
+    /// Returns true if the operation changes a shared or personal filter.
     pub(crate) fn is_filter(&self) -> bool {
         use TableOperation::{Again, Condition, Filter, Restore, ShowAll};
         matches!(self, Filter { .. } | Condition { .. } | Again | ShowAll | Restore(_))
@@ -161,7 +162,8 @@ impl StoredFilter {
         }
     }
 
-    /// Returns the filter with no rows hidden yet, or `None` if the sheet lacks its rows or columns.
+    /// Rebuilds the filter without hiding any rows. Returns `None` if the rows or columns it refers to are
+    /// not in the sheet.
     pub(crate) fn restore(self, sheet: &Sheet) -> Option<PersonalFilter> {
         let col = |id: &String| sheet.cols().key_for_id(id);
         let conditions = self.conditions.into_iter().filter_map(|(id, one)| Some((col(&id)?, one)));

@@ -1,4 +1,4 @@
-//! Sorts, filters and fills tables, and moves, groups and fits rows and columns.
+//! Table operations (sort, filter, fill) and row and column operations (move, group, autofit).
 
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use crate::outcome::CommandRejection;
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TextCommand {
-    /// Inserts text `at` a position, or `before` or `after` a search match.
+    /// Inserts text at a position (`at`), or next to a search match (`before` or `after`).
     Insert {
         text: String,
         at: Option<usize>,
@@ -32,7 +32,7 @@ pub enum TextCommand {
         #[serde(flatten)]
         part: TextTarget,
     },
-    /// Replaces text `with` new text.
+    /// Replaces the target with the text in `with`.
     Replace {
         #[serde(flatten)]
         part: TextTarget,

@@ -16,7 +16,7 @@ pub struct EditorUser {
     pub id: AuthorId,
     /// The name that notes and values are attributed to.
     pub name: String,
-    /// The state the user had seen when they started the command. `None` for the current document.
+    /// The document state on which the user based the command, or `None` for the current state.
     pub seen: Option<SeenToken>,
     /// Read-only users can only copy and use personal filters.
     pub role: AccessRole,
@@ -32,7 +32,7 @@ pub struct EditorUser {
     pub clipboard: Option<ClipboardCells>,
 }
 
-/// A selection stored as cell ids, so it follows its cells when others insert rows.
+/// A selection stored as cell ids, so it stays on the same cells when other users insert rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SelectedCells {
     /// The containing sheet.

@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_value_rejects_the_whole_write() {
+    fn write_is_rejected_if_any_value_is_invalid() {
         let mut document = SheetDocument::new(7).unwrap();
         run(&mut document, json!({"do": "choices", "range": "C1:C9", "source": "1, 2", "strict": true}))
             .unwrap();

@@ -1,4 +1,5 @@
-//! Opens a workbook and prints what is lost and which formulas differ from the file's cached values.
+//! Imports a workbook and prints the unsupported features and the formulas whose results differ from the
+//! file's cached values.
 //!
 //! ```text
 //! cargo run --release -p rustidocs-files --example survey -- FILE

@@ -1,5 +1,5 @@
-//! Imported array formulas. A file stores a value for every cell such a formula fills. We leave those cells
-//! empty and let the formula spill into them.
+//! Imported array formulas. Files store a value for every cell in an array formula's range. We leave those
+//! cells empty and let the formula spill into them.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -39,7 +39,7 @@ impl ArrayFormulas {
         self.ranges.contains_key(&at)
     }
 
-    /// Returns the cells whose formulas spill to the size of their results.
+    /// Returns the anchor cells of the dynamic array formulas.
     pub(super) fn dynamic(&self) -> Vec<Position> {
         self.ranges.iter().filter(|(_, (_, is_fixed))| !is_fixed).map(|(at, _)| *at).collect()
     }
@@ -95,7 +95,7 @@ mod tests {
     use rustidocs_sheet::exchange::imported_workbook::ImportedCell;
 
     use super::*;
-    use crate::losses::Lost;
+    use crate::losses::LossKind;
 
     #[test]
     fn oversized_array_formula_is_imported_as_values() {
@@ -110,6 +110,6 @@ mod tests {
         let mut sheet = ImportedSheet { cells, ..ImportedSheet::default() };
         arrays.spill(&mut sheet, &mut losses);
         assert_eq!(sheet.cells, [cell(0, None), cell(SPILL_CELLS_MAX, None)]);
-        assert_eq!(losses.count(Lost::Formulas), 1);
+        assert_eq!(losses.count(LossKind::Formulas), 1);
     }
 }

@@ -9,7 +9,7 @@ use rustidocs_sheet::{Locale, Position, SheetProperties, Style};
 use shared::limits::SHEETS_MAX;
 
 use super::cached_values::mark;
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 use super::package::damaged;
 use super::xlsx::scope::WorkbookScope;
 use super::{FileError, xlsx};
@@ -50,7 +50,7 @@ where
     R: Reader<Cursor<&'f [u8]>, Error: std::fmt::Display>,
 {
     let (mut book, mut losses) = (ImportedWorkbook::default(), Losses::default());
-    losses.add(Lost::AllButCells, 1);
+    losses.add(LossKind::AllButCells, 1);
     let known = workbook.sheets_metadata().to_vec();
     if known.len() > SHEETS_MAX {
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
@@ -60,12 +60,12 @@ where
     let all = workbook.defined_names();
     let mut meanings: BTreeMap<&str, usize> = BTreeMap::new();
     all.iter().for_each(|(name, _)| *meanings.entry(name).or_default() += 1);
-    // Filter and print names are a single control character.
+    // The built-in names for filters and print ranges consist of a single control character.
     meanings.retain(|name, _| name.starts_with(|first: char| !first.is_control()));
     let plain = all.iter().filter(|(name, _)| meanings.get(name.as_str()) == Some(&1));
     let (names, others) =
         scope.define(plain.map(|(name, stored)| (name.clone(), None, stored.clone())).collect());
-    losses.add(Lost::Names, others + meanings.values().filter(|count| **count > 1).sum::<usize>());
+    losses.add(LossKind::Names, others + meanings.values().filter(|count| **count > 1).sum::<usize>());
     book.names = names;
     let date = locale.date_format();
     let formats = [date.clone(), format!("{date} hh:mm"), "[hh]:mm:ss".to_owned()];
@@ -88,9 +88,9 @@ where
             cell.formula = cell.formula.map(|error| format!("={error}"));
             cells.insert(at, cell);
         }
-        // If calamine cannot decode one formula in an xlsb sheet, it returns none at all.
+        // If any formula in an xlsb sheet fails to decode, calamine returns no formulas for that sheet.
         let formulas =
-            workbook.worksheet_formula(&sheet.name).inspect_err(|_| losses.add(Lost::SheetFormulas, 1));
+            workbook.worksheet_formula(&sheet.name).inspect_err(|_| losses.add(LossKind::SheetFormulas, 1));
         let formulas = formulas.unwrap_or_default();
         for (row, col, stored) in formulas.used_cells() {
             let at = position(formulas.start(), row, col);
@@ -119,7 +119,8 @@ where
     Ok((book, losses))
 }
 
-/// Rewrites `User(SUMIFS,…)`, which is how a file calls functions newer than its format.
+/// Rewrites calls such as `User(SUMIFS,…)`, the encoding used for functions that are newer than the file
+/// format.
 fn with_function_names(formula: &str) -> String {
     let named = |code: &str| {
         let mut calls = code.split("User(");

@@ -5,7 +5,7 @@ use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedNote};
 use rustidocs_sheet::{CellInput, Position};
 use shared::limits::FILE_NOTED_VALUES_MAX;
 
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 
 /// Author name for notes added during import.
 pub(super) const AUTHOR: &str = "Import";
@@ -25,16 +25,16 @@ pub(super) fn replace_with_value(
     mark(cell.at, &format!("Its formula is not supported: ={formula:.500}"), notes, losses);
 }
 
-/// Counts a cell as a loss and adds a note explaining why.
+/// Records a cell's formula as lost and adds a note explaining why.
 pub(super) fn mark(at: Position, why: &str, notes: &mut Vec<ImportedNote>, losses: &mut Losses) {
-    if losses.count(Lost::Formulas) < FILE_NOTED_VALUES_MAX {
+    if losses.count(LossKind::Formulas) < FILE_NOTED_VALUES_MAX {
         notes.push(ImportedNote {
             at,
             author: AUTHOR.to_owned(),
             text: format!("This value was imported from the file. {why}"),
         });
     }
-    losses.add(Lost::Formulas, 1);
+    losses.add(LossKind::Formulas, 1);
 }
 
 /// Returns a formula for an error value, since our cells cannot hold errors as constants.

@@ -20,7 +20,7 @@ use shared::limits::{FILE_COMPARISON_SECONDS_MAX, FILE_NOTED_FORMULAS_MAX};
 
 use super::cached_values::{AUTHOR, error_formula, replace_with_value};
 use super::export::compute;
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 use super::xlsx::formula::{add_implicit_intersection, range_names};
 
 /// Relative tolerance for rounding differences between applications.
@@ -36,9 +36,9 @@ const SECOND: f64 = 1.0 / 86_400.0;
 #[derive(Default)]
 pub(super) struct Comparison {
     differences: BTreeMap<(usize, Position), Difference>,
-    /// These formulas' cells, and the cells they fill in the file.
+    /// The cells containing the mismatched formulas, plus their spill ranges in the file.
     cells: BTreeSet<(usize, Position)>,
-    /// True if any of them is part of a circular reference or depends on one.
+    /// True if any mismatched formula is part of a circular reference or depends on one.
     has_circle: bool,
     /// True if the calculation timed out.
     has_failed: bool,
@@ -49,15 +49,15 @@ pub(super) struct Comparison {
 enum Difference {
     /// The formula uses an unsupported function, name or syntax.
     Unknown,
-    /// Its result has more cells than it fills in the file.
+    /// The formula's result is larger than its range in the file.
     Larger,
-    /// It evaluates to an error where the file has a value.
+    /// The formula evaluates to an error, but the file has a cached value.
     Error,
     Other,
 }
 
-/// Calculates a document created from `book` and compares its values. Adds a note to the first formulas that
-/// differ.
+/// Recalculates a document created from `book` and compares the results with the cached values. Adds notes to
+/// the first few mismatched formulas.
 pub(super) fn compare(
     book: &ImportedWorkbook,
     document: &mut SheetDocument,
@@ -94,7 +94,7 @@ pub(super) fn compare(
     let other = |value: &CellInput, cell: &ComputedCell| {
         if is_same(value, &cell.value, input.iterates) { None } else { format_value(value) }
     };
-    // The cells a formula fills are consecutive.
+    // The cells in a formula's spill range are listed consecutively.
     for filled in outcome.values.chunk_by(|_, next| !theirs.contains_key(&key(next))) {
         let (place, at) = key(&filled[0]);
         let Some((value, range)) = theirs.get(&(place, at)) else { continue };
@@ -133,7 +133,7 @@ pub(super) fn compare(
 struct NameSet(BTreeSet<String>);
 
 impl NameSet {
-    /// Finds the names whose formulas match a predicate, and the names that use them.
+    /// Finds the defined names whose formulas match a predicate, plus any names that depend on them.
     fn matching(book: &ImportedWorkbook, test: impl Fn(&str) -> bool) -> NameSet {
         let (mut found, mut rest) = (NameSet(BTreeSet::new()), book.names.iter().collect::<Vec<_>>());
         loop {
@@ -154,7 +154,8 @@ impl NameSet {
     }
 }
 
-/// Finds the differing formulas that the engine does not support. The others may merely depend on them.
+/// Finds the mismatched formulas that the engine does not support. The remaining mismatches may simply be
+/// dependents of these formulas.
 fn mark_unknown(mut input: WorkbookInput, differences: &mut BTreeMap<(usize, Position), Difference>) {
     if differences.is_empty() {
         return;
@@ -172,39 +173,40 @@ fn mark_unknown(mut input: WorkbookInput, differences: &mut BTreeMap<(usize, Pos
         unknown.for_each(|(_, difference)| *difference = Difference::Unknown);
         Some(())
     };
-    // If this thread fails, the cells are still reported as differing.
+    // If this thread fails, the cells are still reported as mismatches.
     thread::scope(|scope| {
         drop(thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, mark).map(|it| it.join()))
     });
 }
 
-/// Fixes to try on formulas whose results differ.
+/// Strategies for repairing formulas whose results do not match their cached values.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum RepairStrategy {
     /// Truncates a result to its size in the file.
     Cut,
-    /// For files that do not mark array formulas: adds `@` to ranges used as single values. calamine also
-    /// drops parts of some references, so a formula that differs despite correct inputs is replaced with its
-    /// cached value.
+    /// Adds `@` to ranges used as single values, for files that do not mark array formulas. calamine also
+    /// drops parts of some references, so a formula that gives the wrong result from correct inputs is
+    /// replaced with its cached value.
     Intersect,
-    /// Replaces a formula that originates an error with its cached value, so its dependents are correct.
+    /// Replaces the formula that causes an error with its cached value, so that its dependents evaluate
+    /// correctly.
     KeepForErrors,
     /// Replaces every formula with its cached value.
     KeepValues,
 }
 
 impl Comparison {
-    /// Returns true if a formula differs because of a circular reference.
+    /// Returns true if a circular reference causes any of the mismatches.
     pub(super) fn has_cycle(&self) -> bool {
         self.has_circle
     }
 
-    /// Returns true if fewer formulas differ than in another comparison.
+    /// Returns true if this comparison has fewer mismatches than the given one.
     pub(super) fn is_better_than(&self, other: &Comparison) -> bool {
         !self.has_failed && self.differences.len() < other.differences.len()
     }
 
-    /// Repairs differing formulas, replacing unsupported ones with their cached values. Returns true if
+    /// Repairs mismatched formulas, replacing unsupported ones with their cached values. Returns true if
     /// anything changed.
     pub(super) fn repair(
         &self,
@@ -217,7 +219,7 @@ impl Comparison {
         }
         let (ranges, mut is_changed) = (range_names(&book.names), false);
         let sheets: Vec<String> = book.sheets.iter().map(|sheet| sheet.name.clone()).collect();
-        // A defined name has no cell.
+        // A defined name is not located in a cell, so use a dummy position.
         let nowhere = (sheets.len(), Position::default());
         let differing =
             NameSet::matching(book, |formula| self.depends_on_difference(formula, nowhere, &sheets));
@@ -257,7 +259,8 @@ impl Comparison {
         is_changed
     }
 
-    /// Returns true if a cell's formula refers to another differing cell. `names` are the sheet names.
+    /// Returns true if a cell's formula refers to another cell whose result does not match its cached value.
+    /// `names` are the sheet names.
     fn depends_on_difference(&self, formula: &str, own: (usize, Position), names: &[String]) -> bool {
         scan(formula).unwrap_or_default().iter().any(|piece| {
             let FormulaToken::Reference { sheet, target, .. } = piece else { return false };
@@ -270,10 +273,10 @@ impl Comparison {
         })
     }
 
-    /// Adds the differences to the losses.
+    /// Adds the mismatches to the report of lost features.
     pub(super) fn record_losses(&self, losses: &mut Losses) {
-        losses.add(Lost::Values, self.differences.len());
-        losses.add(Lost::UncomparedValues, usize::from(self.has_failed));
+        losses.add(LossKind::Values, self.differences.len());
+        losses.add(LossKind::UncomparedValues, usize::from(self.has_failed));
     }
 }
 
@@ -285,8 +288,8 @@ fn by_first_cell(ranges: &[CellRange]) -> HashMap<Position, CellRange> {
     ranges.iter().map(|range| (first_cell(range), *range)).collect()
 }
 
-/// Returns a formula that yields these values in rows of this length. Other formulas can refer to it as
-/// `A1#`.
+/// Returns a formula that evaluates to an array of the given values, with the given row length. Other
+/// formulas can refer to the array as `A1#`.
 fn constant(values: &[&CellInput], cols: usize) -> InputValue {
     let written = |value: &&CellInput| match value {
         CellInput::Nothing => "\"\"".to_owned(),

@@ -12,7 +12,7 @@ use super::{FileError, Format, ImportOptions, ImportedSpreadsheet, Losses, proce
 /// Client id of the intermediate document, which is never shared.
 const CLIENT: u64 = 1;
 
-/// Converts a file. Returns the new file with its export losses, plus the import losses.
+/// Converts a file. Returns the new file, along with the features lost during export and during import.
 ///
 /// # Errors
 ///

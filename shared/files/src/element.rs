@@ -11,7 +11,7 @@ use super::package::{Package, attribute, damaged};
 pub(super) struct Element {
     pub(super) start: BytesStart<'static>,
     pub(super) children: Vec<Element>,
-    /// Its own text, excluding its children's.
+    /// The element's own text, excluding the text of child elements.
     pub(super) text: String,
 }
 
@@ -58,7 +58,7 @@ impl Package<'_> {
         self.visit_trees_within(part, "", names, visit)
     }
 
-    /// Like the above, but also visits each `outer` element at its start tag, without children.
+    /// Like `visit_trees`, but also visits each `outer` element at its start tag, without its children.
     pub(super) fn visit_trees_within(
         &mut self,
         part: &str,

@@ -11,7 +11,7 @@ pub enum FileError {
     /// The workbook is encrypted.
     #[error("this file is password-protected: save it without a password")]
     Locked,
-    /// The document is in Office 97 format or encrypted; the two look the same.
+    /// The document is either in Office 97 format or encrypted. The two cases cannot be distinguished.
     #[error("this file is password-protected or predates Word 2007: save it as .docx without a password")]
     LockedOrOld,
     /// The file cannot be parsed. The message gives the reason.
@@ -26,7 +26,7 @@ pub enum FileError {
     /// There is no such sheet.
     #[error("sheet {0} does not exist")]
     NoSheet(String),
-    /// The format is for another kind of document.
+    /// The format does not support this kind of document.
     #[error("this type of document cannot be exported in that format")]
     WrongFormat,
 }

@@ -11,7 +11,7 @@ use rustidocs_calc::{Program, STACK_BYTES, Values};
 use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 use shared::limits::CALCULATION_SECONDS_MAX;
 
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 use super::{FileError, Format, xlsx};
 
 /// An exported file, and the document features it does not preserve.
@@ -57,7 +57,7 @@ fn csv(
     let sheet = match name {
         Some(name) => workbook.sheet_named(name).ok_or_else(|| FileError::NoSheet(name.to_owned()))?,
         None => {
-            losses.add(Lost::Sheets, workbook.sheets().len().saturating_sub(1));
+            losses.add(LossKind::Sheets, workbook.sheets().len().saturating_sub(1));
             workbook.sheets().first().ok_or_else(|| FileError::NoSheet("1".to_owned()))?
         }
     };
@@ -66,8 +66,8 @@ fn csv(
     Ok((csv.into_bytes(), losses))
 }
 
-/// Returns each sheet's multi-cell spill ranges. Only the engine knows them, so this recalculates if there
-/// are any.
+/// Returns each sheet's multi-cell spill ranges. They are only available from the calculation engine, so a
+/// workbook that has any is recalculated.
 fn spill_ranges(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRange>>, FileError> {
     let spills = |sheet: &Sheet| values.cells(sheet.id()).any(|key| sheet.cell(key).is_none());
     let mut ranges: Vec<Vec<CellRange>> = vec![Vec::new(); workbook.sheets().len()];
@@ -78,7 +78,7 @@ fn spill_ranges(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRang
     let outcome = compute(&input, CALCULATION_SECONDS_MAX).ok_or(FileError::Limit)?;
     for ComputedCell { sheet, row, col, .. } in outcome.values {
         let Some((cells, ranges)) = input.sheets.get(sheet).zip(ranges.get_mut(sheet)) else { continue };
-        // A range's cells are consecutive, and the first holds the formula.
+        // The cells of a spill range are listed consecutively, starting with the cell that holds the formula.
         match ranges.last_mut() {
             Some(range)
                 if !cells.cells.get(&(row as u32, col as u32)).is_some_and(InputValue::is_formula) =>

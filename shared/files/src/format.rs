@@ -14,7 +14,7 @@ pub enum Format {
     Markdown,
     /// Self-contained Markdown: live ranges become tables, and a document with images becomes a zip file.
     Bundle,
-    /// A page with its images inlined, or a fragment for rich text.
+    /// An HTML page with inlined images, or an HTML fragment for a rich text document.
     Html,
     /// A Word document (ECMA-376).
     Docx,
@@ -50,27 +50,27 @@ impl Format {
         (!format.supports(DocumentKind::Text)).then_some(format)
     }
 
-    /// Returns its name in URLs.
+    /// Returns the format's name as used in URLs.
     pub fn name(self) -> &'static str {
         self.properties().0
     }
 
-    /// Returns its `Content-Type` header.
+    /// Returns the `Content-Type` header value for this format.
     pub fn content_type(self) -> &'static str {
         self.properties().1
     }
 
-    /// Returns its media type, without parameters.
+    /// Returns the format's media type, without parameters.
     pub fn media_type(self) -> &'static str {
         self.content_type().trim_end_matches("; charset=utf-8")
     }
 
-    /// Returns whether this kind of document can be exported in it.
+    /// Returns whether the given kind of document can be exported in this format.
     pub fn supports(self, kind: DocumentKind) -> bool {
         self.properties().2.is_none_or(|only| only == kind)
     }
 
-    /// Returns whether it holds only one sheet of a workbook.
+    /// Returns whether the format can only hold a single sheet.
     pub fn is_single_sheet(self) -> bool {
         matches!(self, Format::Csv | Format::Tsv)
     }

@@ -10,7 +10,7 @@ use rustidocs_sheet::{
     Style, StyleChange,
 };
 
-use super::losses::Lost;
+use super::losses::LossKind;
 use super::tests::{at, document, file, range, xlsx_round_trip};
 use super::workbook_tests::build_zip;
 use super::xlsx::write::replace_in_parts;
@@ -193,7 +193,11 @@ fn custom_table_style_colors_cells() {
             .unwrap();
     let bytes =
         replace_in_parts(&bytes, ("xl/tables/", "showColumnStripes=\"0", "showColumnStripes=\"1")).unwrap();
-    assert_eq!(document(&bytes).1.count(Lost::TableDetails), 1, "built-in styles have no such stripes here");
+    assert_eq!(
+        document(&bytes).1.count(LossKind::TableDetails),
+        1,
+        "built-in styles have no such stripes here"
+    );
     let style = &ours.workbook().sheets()[0].tables()[0].style;
     let (theirs, _) = document(&replace_in_parts(&bytes, ("xl/tables/", style, "Own")).unwrap());
     let fills = ["A1", "A2", "A3", "B2", "B3"].map(|name| rendered(&theirs, name).fill.unwrap_or_default());

@@ -9,7 +9,7 @@ use shared::limits::FILE_SECONDS_MAX;
 use shared::protocol::state_vector::ClientId;
 
 use super::comparison::{Comparison, RepairStrategy, compare};
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 use super::package::{Package, damaged};
 use super::text::{self, CsvDialect};
 use super::{FileError, binary, ods, xls, xlsx};
@@ -38,7 +38,8 @@ pub struct ImportedSpreadsheet {
     pub losses: Losses,
 }
 
-/// Reads a file on this thread. Read untrusted files in a separate process with [`super::process::read`].
+/// Reads a file on the current thread. For untrusted files, use [`super::process::read`], which runs in a
+/// separate process.
 ///
 /// # Errors
 ///
@@ -69,9 +70,10 @@ pub fn import(
         Ok::<_, FileError>((made, comparison))
     };
     let (mut made, mut comparison) = make(&book)?;
-    // Each attempt takes as long as the first, and a large file must still open in time.
+    // Each retry takes as long as the first attempt, so limit retries to keep large files from timing out.
     let has_time = || began.elapsed().as_secs() < FILE_SECONDS_MAX / 3;
-    // In Excel, iteration is an application setting, so models that need it are often saved without it.
+    // In Excel, iterative calculation is an application setting, so workbooks that need it are often saved
+    // with it disabled.
     if comparison.has_cycle() && !book.sheets[0].properties.iterates && has_time() {
         book.sheets[0].properties.iterates = true;
         match make(&book)? {
@@ -92,13 +94,13 @@ pub fn import(
     }
     let (updates, not_taken) = made;
     comparison.record_losses(&mut losses);
-    losses.add(Lost::Formulas, not_taken.formulas);
-    losses.add(Lost::Names, not_taken.names);
-    losses.add(Lost::Notes, not_taken.notes);
-    losses.add(Lost::Charts, not_taken.charts);
-    losses.add(Lost::ConditionalFormats, not_taken.rules);
-    losses.add(Lost::InputRules, not_taken.lists);
-    losses.add(Lost::Filters, not_taken.filters);
+    losses.add(LossKind::Formulas, not_taken.formulas);
+    losses.add(LossKind::Names, not_taken.names);
+    losses.add(LossKind::Notes, not_taken.notes);
+    losses.add(LossKind::Charts, not_taken.charts);
+    losses.add(LossKind::ConditionalFormats, not_taken.rules);
+    losses.add(LossKind::InputRules, not_taken.lists);
+    losses.add(LossKind::Filters, not_taken.filters);
     Ok(ImportedSpreadsheet { updates, losses })
 }
 

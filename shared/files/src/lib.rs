@@ -31,7 +31,7 @@
 //! - [`extensions`]: the file extensions that can be imported.
 //!
 //! [`ImportedWorkbook`](rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook) is the intermediate
-//! representation between a document and all of these.
+//! representation between a document and the spreadsheet file formats.
 
 mod arrays;
 mod binary;

@@ -8,17 +8,17 @@ use shared::messages::{msgid, msgid_plural};
 /// Number of lost items of each kind. A feature lost as a whole counts as 1.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(transparent)]
-pub struct Losses(BTreeMap<Lost, usize>);
+pub struct Losses(BTreeMap<LossKind, usize>);
 
 /// A kind of lost feature. Its JSON name is a machine-readable code.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, utoipa::ToSchema,
 )]
 #[serde(rename_all = "snake_case")]
-pub enum Lost {
+pub enum LossKind {
     /// Charts.
     Charts,
-    /// Labels and scales of otherwise preserved charts.
+    /// Chart labels and scales. The charts themselves are preserved.
     ChartDetails,
     /// Images.
     Pictures,
@@ -26,14 +26,14 @@ pub enum Lost {
     Notes,
     /// Conditional formats.
     ConditionalFormats,
-    /// Details of otherwise preserved conditional formats and lists: borders, messages, multiple formats on
-    /// one cell.
+    /// Details of conditional formats and drop-down lists: borders, messages, and multiple formats on one
+    /// cell. The rules themselves are preserved.
     RuleDetails,
     /// Drop-down lists and other data validation rules.
     InputRules,
     /// Frozen rows and columns.
     FrozenPanes,
-    /// Filters, or some of their conditions. Their rows stay hidden.
+    /// Filters or individual filter conditions. Rows that were filtered out stay hidden.
     Filters,
     /// Row and column groups.
     Groups,
@@ -53,28 +53,28 @@ pub enum Lost {
     Shapes,
     /// Tables with no header row, or that the file cannot represent. Their cells are kept.
     Tables,
-    /// Banding and highlighted columns of otherwise preserved tables.
+    /// Table banding and highlighted columns. The tables themselves are preserved.
     TableDetails,
     /// Macros.
     Macros,
     /// Cell protection.
     Protection,
-    /// Partially formatted text.
+    /// Mixed formatting within a cell's text.
     RichTexts,
-    /// Everything except values, formulas and names, for files where only those can be read.
+    /// Everything except values, formulas and defined names, for formats where nothing else can be read.
     AllButCells,
     /// Sheets whose formulas cannot be read. Their values are kept.
     SheetFormulas,
     /// Formulas that cannot be preserved. Their values are kept.
     Formulas,
-    /// Cached values of formulas that evaluate differently here. The first such cells get a note with the
-    /// original value.
+    /// Cached values that do not match the recalculated results. A note with the original value is added to
+    /// the first few affected cells.
     Values,
-    /// Cached formula values that took too long to compare.
+    /// Cached formula values that were not verified because the comparison timed out.
     UncomparedValues,
     /// Defined names.
     Names,
-    /// Additional sheets, in a single-sheet format.
+    /// Sheets omitted because the format only holds one sheet.
     Sheets,
     /// Sheet names that were too long and were shortened.
     SheetNames,
@@ -90,7 +90,7 @@ pub enum Lost {
     Headers,
     /// Comments in a text document.
     Comments,
-    /// Tracked changes, which are accepted.
+    /// Tracked changes. They are accepted on import.
     TrackedChanges,
     /// Equation layout. The text is kept.
     Equations,
@@ -104,19 +104,20 @@ pub enum Lost {
     NoteLinks,
     /// Table cells in a document that have no matching header column.
     Cells,
-    /// Archive files that are hidden, or are neither notes nor their images.
+    /// Files in an archive that were skipped: hidden files, and anything other than notes and the images they
+    /// use.
     Files,
 }
 
 impl Losses {
     /// Records lost items.
-    pub fn add(&mut self, what: Lost, count: usize) {
+    pub fn add(&mut self, what: LossKind, count: usize) {
         if count > 0 {
             *self.0.entry(what).or_default() += count;
         }
     }
 
-    /// Adds the losses from another step.
+    /// Merges in the features lost in another conversion step.
     pub fn extend(&mut self, other: Losses) {
         other.0.into_iter().for_each(|(what, count)| self.add(what, count));
     }
@@ -127,7 +128,7 @@ impl Losses {
     }
 
     /// Returns the number of lost items of a kind.
-    pub fn count(&self, what: Lost) -> usize {
+    pub fn count(&self, what: LossKind) -> usize {
         self.0.get(&what).copied().unwrap_or(0)
     }
 
@@ -136,10 +137,10 @@ impl Losses {
         self.localized_descriptions(|one, many, count| if count == 1 { one } else { many }.to_owned())
     }
 
-    /// Returns translated descriptions. `translate` receives the English singular and plural, and a number
-    /// that replaces `{count}` in its result.
+    /// Returns translated descriptions. `translate` receives the English singular and plural forms and the
+    /// count. The count is substituted for `{count}` in the translated string.
     pub fn localized_descriptions(&self, translate: impl Fn(&str, &str, usize) -> String) -> Vec<String> {
-        let words = |(what, count): (&Lost, &usize)| {
+        let words = |(what, count): (&LossKind, &usize)| {
             let (one, many) = what.plural_forms();
             translate(one, many, *count).replace("{count}", &count.to_string())
         };
@@ -147,93 +148,95 @@ impl Losses {
     }
 }
 
-impl Lost {
+impl LossKind {
     fn plural_forms(self) -> (&'static str, &'static str) {
         let uncounted = |words| (words, words);
         match self {
-            Lost::Cells => msgid_plural(
+            LossKind::Cells => msgid_plural(
                 "{count} table cell with no column header",
                 "{count} table cells with no column header",
             ),
-            Lost::Charts => msgid_plural("{count} chart", "{count} charts"),
-            Lost::Pictures => msgid_plural("{count} image", "{count} images"),
-            Lost::Notes => msgid_plural("{count} note", "{count} notes"),
-            Lost::ConditionalFormats => {
+            LossKind::Charts => msgid_plural("{count} chart", "{count} charts"),
+            LossKind::Pictures => msgid_plural("{count} image", "{count} images"),
+            LossKind::Notes => msgid_plural("{count} note", "{count} notes"),
+            LossKind::ConditionalFormats => {
                 msgid_plural("{count} conditional formatting rule", "{count} conditional formatting rules")
             }
-            Lost::InputRules => msgid_plural("{count} data validation rule", "{count} data validation rules"),
-            Lost::Groups => msgid_plural("{count} row or column group", "{count} row or column groups"),
-            Lost::Links => msgid_plural("{count} link", "{count} links"),
-            Lost::PivotTables => msgid_plural(
+            LossKind::InputRules => {
+                msgid_plural("{count} data validation rule", "{count} data validation rules")
+            }
+            LossKind::Groups => msgid_plural("{count} row or column group", "{count} row or column groups"),
+            LossKind::Links => msgid_plural("{count} link", "{count} links"),
+            LossKind::PivotTables => msgid_plural(
                 "{count} pivot table (converted to values)",
                 "{count} pivot tables (converted to values)",
             ),
-            Lost::Tables => {
+            LossKind::Tables => {
                 msgid_plural("{count} table (converted to a range)", "{count} tables (converted to ranges)")
             }
-            Lost::RichTexts => {
+            LossKind::RichTexts => {
                 msgid_plural("rich text formatting in {count} cell", "rich text formatting in {count} cells")
             }
-            Lost::Formulas => msgid_plural(
+            LossKind::Formulas => msgid_plural(
                 "{count} formula (converted to a value)",
                 "{count} formulas (converted to values)",
             ),
-            Lost::Values => msgid_plural(
+            LossKind::Values => msgid_plural(
                 "{count} formula result (differs after recalculation; see the cell note)",
                 "{count} formula results (differ after recalculation; see the cell notes)",
             ),
-            Lost::UncomparedValues => {
+            LossKind::UncomparedValues => {
                 uncounted(msgid("formula results (recalculated, but not checked against the originals)"))
             }
-            Lost::Names => msgid_plural("{count} named formula", "{count} named formulas"),
-            Lost::Sheets => msgid_plural("{count} other sheet", "{count} other sheets"),
-            Lost::SheetNames => {
+            LossKind::Names => msgid_plural("{count} named formula", "{count} named formulas"),
+            LossKind::Sheets => msgid_plural("{count} other sheet", "{count} other sheets"),
+            LossKind::SheetNames => {
                 msgid_plural("{count} long sheet name (shortened)", "{count} long sheet names (shortened)")
             }
-            Lost::LongTexts => {
+            LossKind::LongTexts => {
                 msgid_plural("{count} long text value (truncated)", "{count} long text values (truncated)")
             }
-            Lost::Merges => msgid_plural("{count} merged range", "{count} merged ranges"),
-            Lost::Letters => msgid_plural(
+            LossKind::Merges => msgid_plural("{count} merged range", "{count} merged ranges"),
+            LossKind::Letters => msgid_plural(
                 "{count} unreadable character (check the encoding)",
                 "{count} unreadable characters (check the encoding)",
             ),
-            Lost::FrozenPanes => uncounted(msgid("frozen rows and columns")),
-            Lost::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
-            Lost::ChartDetails => uncounted(msgid("chart labels and axis scales")),
-            Lost::RuleDetails => uncounted(msgid("some conditional formatting and dropdown settings")),
-            Lost::TextLooks => uncounted(msgid("fonts, colors, underlining, and alignment")),
-            Lost::Headers => uncounted(msgid("headers and footers")),
-            Lost::Comments => msgid_plural("{count} comment", "{count} comments"),
-            Lost::TrackedChanges => msgid_plural(
+            LossKind::FrozenPanes => uncounted(msgid("frozen rows and columns")),
+            LossKind::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
+            LossKind::ChartDetails => uncounted(msgid("chart labels and axis scales")),
+            LossKind::RuleDetails => uncounted(msgid("some conditional formatting and dropdown settings")),
+            LossKind::TextLooks => uncounted(msgid("fonts, colors, underlining, and alignment")),
+            LossKind::Headers => uncounted(msgid("headers and footers")),
+            LossKind::Comments => msgid_plural("{count} comment", "{count} comments"),
+            LossKind::TrackedChanges => msgid_plural(
                 "{count} tracked change (accepted automatically)",
                 "{count} tracked changes (accepted automatically)",
             ),
-            Lost::Equations => {
+            LossKind::Equations => {
                 msgid_plural("{count} equation (converted to text)", "{count} equations (converted to text)")
             }
-            Lost::Objects => msgid_plural("{count} embedded object", "{count} embedded objects"),
-            Lost::Ranges => msgid_plural("{count} linked range", "{count} linked ranges"),
-            Lost::CutRanges => {
+            LossKind::Objects => msgid_plural("{count} embedded object", "{count} embedded objects"),
+            LossKind::Ranges => msgid_plural("{count} linked range", "{count} linked ranges"),
+            LossKind::CutRanges => {
                 msgid_plural("{count} large range (truncated)", "{count} large ranges (truncated)")
             }
-            Lost::NoteLinks => msgid_plural("{count} link between notes", "{count} links between notes"),
-            Lost::Files => msgid_plural("{count} other file", "{count} other files"),
-            Lost::SheetFormulas => msgid_plural(
+            LossKind::NoteLinks => msgid_plural("{count} link between notes", "{count} links between notes"),
+            LossKind::Files => msgid_plural("{count} other file", "{count} other files"),
+            LossKind::SheetFormulas => msgid_plural(
                 "formulas on {count} sheet (converted to values)",
                 "formulas on {count} sheets (converted to values)",
             ),
-            Lost::AllButCells => uncounted(msgid(
+            LossKind::AllButCells => uncounted(msgid(
                 "formatting, column widths, charts, images, and notes (save as .xlsx to keep them)",
             )),
-            Lost::CellDetails => uncounted(msgid("rotated text, fill patterns, and diagonal borders")),
-            Lost::Sparklines => msgid_plural("{count} sparkline", "{count} sparklines"),
-            Lost::PageDetails => uncounted(msgid("page breaks and some print settings")),
-            Lost::SheetDetails => uncounted(msgid("hidden zeros and right-to-left sheet layout")),
-            Lost::Shapes => msgid_plural("{count} shape or control", "{count} shapes and controls"),
-            Lost::TableDetails => uncounted(msgid("table banding and highlighted columns")),
-            Lost::Macros => uncounted(msgid("macros")),
-            Lost::Protection => uncounted(msgid("cell protection")),
+            LossKind::CellDetails => uncounted(msgid("rotated text, fill patterns, and diagonal borders")),
+            LossKind::Sparklines => msgid_plural("{count} sparkline", "{count} sparklines"),
+            LossKind::PageDetails => uncounted(msgid("page breaks and some print settings")),
+            LossKind::SheetDetails => uncounted(msgid("hidden zeros and right-to-left sheet layout")),
+            LossKind::Shapes => msgid_plural("{count} shape or control", "{count} shapes and controls"),
+            LossKind::TableDetails => uncounted(msgid("table banding and highlighted columns")),
+            LossKind::Macros => uncounted(msgid("macros")),
+            LossKind::Protection => uncounted(msgid("cell protection")),
         }
     }
 }

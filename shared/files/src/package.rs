@@ -15,17 +15,17 @@ pub(super) struct Package<'f>(ZipArchive<Cursor<&'f [u8]>>);
 /// A relationship from one part to another.
 pub(super) struct Relationship {
     pub(super) id: String,
-    /// Last segment of its type, such as `worksheet`.
+    /// Last segment of the relationship type, such as `worksheet`.
     pub(super) kind: String,
     /// Path of the target part.
     pub(super) target: String,
-    /// The raw target, which for a link is its URL.
+    /// The unresolved target. For a hyperlink, this is the URL.
     pub(super) address: String,
 }
 
 impl<'f> Package<'f> {
-    /// Opens a package unless it unpacks to more than [`FILE_UNPACKED_BYTES_MAX`]. The declared size can be
-    /// false, so readers need their own limits too.
+    /// Opens a package, rejecting it if its unpacked size exceeds [`FILE_UNPACKED_BYTES_MAX`]. The declared
+    /// size cannot be trusted, so readers must also enforce their own limits.
     pub(super) fn open(file: &'f [u8]) -> Result<Package<'f>, FileError> {
         let mut zip = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
         let mut bytes = 0u64;

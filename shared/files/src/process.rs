@@ -12,10 +12,10 @@ use super::import::{ImportOptions, ImportedSpreadsheet, import};
 use super::losses::Losses;
 use super::prose::{self, Notes};
 
-/// The flag that starts a binary as a file reader. Followed by its limits.
+/// The command-line flag that starts a binary in file reader mode. The resource limits follow as arguments.
 const FLAG: &str = "--file-reader";
 
-/// A request's leading number, which identifies the payload type.
+/// The tag at the start of a request, which identifies the payload type.
 const SHEET: u64 = 0;
 const TEXTS: u64 = 1;
 const CLIPBOARD: u64 = 2;
@@ -24,14 +24,14 @@ const CLIPBOARD: u64 = 2;
 #[derive(Serialize, Deserialize)]
 struct ResponseHeader(Result<Losses, FileError>);
 
-/// If this process was started as a file reader, runs it and returns its exit code. Every binary that imports
-/// files must call this first thing in main.
+/// If this process was started in file reader mode, runs the reader and returns its exit code. Every binary
+/// that imports files must call this at the start of main.
 pub fn serve_if_requested() -> Option<std::process::ExitCode> {
     serve_as(FLAG, || Box::new(|request| handle_request(&request).ok()))
 }
 
-/// Reads a file in a separate process and waits for the result. A binary that never called the engine's
-/// `serve_if_requested`, such as a test, reads it on this thread.
+/// Reads a file in a separate process and waits for the result. If the binary never called the engine's
+/// `serve_if_requested`, as in tests, the file is read on the current thread instead.
 ///
 /// # Errors
 ///
@@ -47,7 +47,7 @@ pub fn read(
     }
 }
 
-/// Like [`read`], but reads the text documents in a file with this name.
+/// Like [`read`], but imports text documents from the named file.
 ///
 /// # Errors
 ///
@@ -59,7 +59,8 @@ pub fn read_documents(file: &[u8], name: &str) -> Result<Notes, FileError> {
     }
 }
 
-/// Reads clipboard HTML the same way. Returns one note, or none if the clipboard's plain text is equivalent.
+/// Converts clipboard HTML in a separate process. Returns a single document, or nothing if the HTML is
+/// equivalent to the clipboard's plain text.
 ///
 /// # Errors
 ///
@@ -71,7 +72,7 @@ pub fn read_clipboard(html: &[u8]) -> Result<Notes, FileError> {
     }
 }
 
-/// Returns the current binary with reader limits applied, if it can act as a reader.
+/// Returns the current executable with the file reader's resource limits, if it supports file reader mode.
 fn reader_for(file: &[u8]) -> Result<Option<Program>, FileError> {
     if file.len() > FILE_BYTES_MAX {
         return Err(FileError::TooLarge(format!("the limit is {} MB", FILE_BYTES_MAX >> 20)));
@@ -80,12 +81,12 @@ fn reader_for(file: &[u8]) -> Result<Option<Program>, FileError> {
     Ok(Program::current().map(|Program { path, .. }| Program { path, memory_bytes, seconds }))
 }
 
-/// Reads a file in a child process running the given program, under its limits.
+/// Reads a file in a child process that runs the given program with its configured resource limits.
 ///
 /// # Errors
 ///
-/// [`FileError::Limit`] if the process cannot start or exits without a valid response. Otherwise the reason
-/// it rejected the file, as for [`import()`].
+/// [`FileError::Limit`] if the process cannot start or exits without a valid response. Otherwise, the same
+/// errors as [`import()`].
 pub fn read_with(
     program: &Program,
     file: &[u8],

@@ -212,14 +212,14 @@ fn shared_formula_is_shifted_from_its_defining_cell() {
         ("B1", "<v>1</v>".to_owned(), "1"),
         ("C1", text("C1:D2", 1, "'Q1'!A1+LOG10($A1)&amp;\"A1\""), "='Q1'!A1+LOG10($A1)&\"A1\""),
         ("D1", same(1), "='Q1'!B1+LOG10($A1)&\"A1\""),
-        // Its definition comes later.
+        // The shared formula is defined in a later cell.
         ("E1", same(2), "=SUM(A:A,$A$1:A1)"),
         ("B2", text("B1:B4", 0, "A2*2"), "=A2*2"),
         ("C2", same(1), "='Q1'!A2+LOG10($A2)&\"A1\""),
         ("F2", text("E1:F2", 2, "SUM(B:B,$A$1:B2)"), "=SUM(B:B,$A$1:B2)"),
         ("B3", same(0), "=A3*2"),
         ("B4", same(0), "=A4*2"),
-        // Its definition is missing.
+        // The shared formula is never defined.
         ("C4", same(9) + "<v>5</v>", "5"),
     ];
     let xml =
@@ -229,7 +229,7 @@ fn shared_formula_is_shifted_from_its_defining_cell() {
     for (name, _, formula) in cells {
         assert_eq!(input_text(&ours, &ours.workbook().sheets()[0], name), formula, "{name}");
     }
-    assert_eq!(losses.count(losses::Lost::Formulas), 1);
+    assert_eq!(losses.count(losses::LossKind::Formulas), 1);
 }
 
 #[test]
@@ -337,7 +337,7 @@ fn mismatches_with_cached_values_are_reported() {
         ("=B2+1", "45001"),
         ("=1/0", "#NUM!"),
         ("=A1>1", "1"),
-        // The cached value comes from an application in another language.
+        // The cached value was written by an application with a different language setting.
         ("=TEXT(A1,\"mmmm\")", "enero"),
     ];
     for (row, (formula, value)) in (0..).zip(formulas) {

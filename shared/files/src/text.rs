@@ -16,13 +16,13 @@ use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::FileError;
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 
 /// The encodings that the import dialog offers, in addition to the detected one.
 pub const ENCODINGS: [&str; 7] =
     ["UTF-8", "windows-1252", "windows-1250", "windows-1251", "UTF-16LE", "Shift_JIS", "GBK"];
 
-/// Candidate separators, ordered from least likely to appear in text and numbers.
+/// Candidate separators, starting with the one least likely to appear in text and numbers.
 const SEPARATORS: [char; 4] = ['\t', ';', '|', ','];
 
 /// Number of leading bytes used for dialect detection and the preview.
@@ -83,7 +83,7 @@ pub fn guess(file: &[u8], locale: &Locale) -> CsvDialect {
 ///
 /// # Errors
 ///
-/// [`FileError::TooLarge`] if even that part exceeds the sheet limits.
+/// [`FileError::TooLarge`] if the previewed portion alone exceeds the sheet limits.
 pub fn preview(file: &[u8], form: Option<&CsvDialect>, locale: &Locale) -> Result<Preview, FileError> {
     let form = form.cloned().unwrap_or_else(|| guess(file, locale));
     let (book, _) = read(sample(file), Some(&form), locale)?;
@@ -102,7 +102,7 @@ pub fn preview(file: &[u8], form: Option<&CsvDialect>, locale: &Locale) -> Resul
     Ok(Preview { form, rows })
 }
 
-/// Reads a file, parsing each value as if typed. Formulas stay text.
+/// Reads a file, parsing each value as if a user had typed it. Formulas are imported as plain text.
 pub(super) fn read(
     file: &[u8],
     form: Option<&CsvDialect>,
@@ -113,7 +113,7 @@ pub(super) fn read(
     let (decoded, _, has_errors) = encoding.decode(file);
     let mut losses = Losses::default();
     if has_errors {
-        losses.add(Lost::Letters, decoded.matches(char::REPLACEMENT_CHARACTER).count());
+        losses.add(LossKind::Letters, decoded.matches(char::REPLACEMENT_CHARACTER).count());
     }
     let (_, text) = declared_separator(&decoded);
     let fields = fields(text, form.separator)?;
@@ -235,8 +235,8 @@ fn detect_separator(text: &str) -> char {
         .unwrap_or(',')
 }
 
-/// Detects the decimal separator from the numbers in the text. If there are none, uses the user's, unless
-/// that is the field separator.
+/// Detects the decimal separator from the numbers in the text. If there are no numbers, falls back to the
+/// user's decimal separator, unless it is also the field separator.
 fn detect_decimal(text: &str, separator: char, locale: &Locale) -> char {
     let count = |sign: char| {
         let is_number = |field: &str| {

@@ -4,14 +4,14 @@ use rustidocs_calc::CalcValue;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
-use super::losses::Lost;
+use super::losses::LossKind;
 use super::tests::{at, document, file, range, xlsx_round_trip};
 use super::{Format, Losses};
 
 const MAIN: &str = "xmlns='http://schemas.openxmlformats.org/spreadsheetml/2006/main'";
 const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
 
-/// Cells that most cases read.
+/// Input cells shared by most test cases.
 const TENS: &str = "A1 10 | A2 20 | A3 30 | A4 40";
 
 /// Builds a file. Each sheet is a name plus cells: `A1 10 | B1 tea | B2 =A1*2 → 20 | C1:C2 {=A1:A2} → 10`.
@@ -85,7 +85,8 @@ fn notes(document: &SheetDocument) -> String {
 }
 
 fn formula_losses(losses: &Losses) -> [usize; 4] {
-    [Lost::Formulas, Lost::Values, Lost::UncomparedValues, Lost::Names].map(|what| losses.count(what))
+    [LossKind::Formulas, LossKind::Values, LossKind::UncomparedValues, LossKind::Names]
+        .map(|what| losses.count(what))
 }
 
 /// Returns the input text and value of a cell on the first sheet.
@@ -213,7 +214,7 @@ fn every_array_value_is_compared_unless_volatile() {
 }
 
 #[test]
-fn relative_name_resolves_per_formula() {
+fn relative_name_is_resolved_separately_for_each_formula() {
     let names = ["name='More'>Above+1", "name='Above'>S!$A1048576", "name='Endless'>Endless+S!A1"];
     let names = names.map(|name| format!("<definedName {name}</definedName>")).concat();
     let cells = format!("{TENS} | B2 =Above → 10 | C4 =More*2 → 62 | D1 =Endless → 1");

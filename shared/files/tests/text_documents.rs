@@ -5,7 +5,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rustidocs_files::Format;
-use rustidocs_files::losses::Lost;
+use rustidocs_files::losses::LossKind;
 use rustidocs_files::process::{read_clipboard, read_documents};
 use rustidocs_files::prose::{EmbedContent, TextExport, is_text, pad_for_paste, zip};
 use rustidocs_files::{FileError, Losses};
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 const PIXEL: &str =
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAIAAACQd1PeAAAADElEQVR4nGP4z8AAAAMBAQDJ/pLvAAAAAElFTkSuQmCC";
 
-/// A document using everything docx preserves, in the form it has after a round trip.
+/// A document that uses every feature docx preserves, written exactly as it appears after a round trip.
 const MINUTES: &str = "\
 # Minutes
 
@@ -156,7 +156,7 @@ fn dropped_table_cell_is_reported() {
             .export(Format::Html)
             .unwrap()
             .losses
-            .count(Lost::Cells)
+            .count(LossKind::Cells)
     };
     assert_eq!(["|1|2|", "|1|", "1|2", "|1|2| |", "|1|2|3|4|"].map(lost), [0, 0, 0, 0, 2]);
 }
@@ -263,7 +263,7 @@ fn html_export_has_no_scripts_or_external_resources() {
     for part in ["<a href=\"#a-b\">A b</a>", "<h1 id=\"a-b\">", "<li id=\"note:1\">", "[^m]: unused"] {
         assert!(html.contains(part), "{part} in {html}");
     }
-    assert_eq!(file.losses.count(Lost::Pictures), 1);
+    assert_eq!(file.losses.count(LossKind::Pictures), 1);
     let code = TextExport::new("main.rs", "# a\n```").export(Format::Html).unwrap().bytes;
     assert!(String::from_utf8(code).unwrap().contains("<pre><code># a\n```\n</code></pre>"));
 }

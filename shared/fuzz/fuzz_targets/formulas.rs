@@ -1,5 +1,5 @@
-//! Formulas are either rejected or unchanged when their displayed form is re-entered. Fragments are repeated
-//! to produce deep nesting.
+//! Checks that every formula is either rejected or round-trips through its display form. Input fragments are
+//! repeated to produce deep nesting.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|pieces: Vec<(String, u16)>| {

@@ -1,4 +1,4 @@
-//! y-protocols messages: for any input, documents stay intact and honest edits still apply.
+//! Fuzzes y-protocols messages. No input may corrupt a document or prevent valid edits from being applied.
 #![no_main]
 
 use rustidocs_document::DocumentKind;

@@ -1,4 +1,4 @@
-//! Replies: no input panics, and splitting the input never changes the result.
+//! Fuzzes the RESP reply parser. It must never panic, and splitting the input must not change the result.
 #![no_main]
 
 use shared::resp::Protocol;

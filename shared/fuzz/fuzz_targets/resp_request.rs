@@ -1,4 +1,5 @@
-//! Requests: no input panics, splitting it never changes the result, and redis-protocol agrees.
+//! Fuzzes the RESP request parser. It must never panic, splitting the input must not change the result, and
+//! the result must match redis-protocol's.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|input: (Vec<usize>, &[u8])| {

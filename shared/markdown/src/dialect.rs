@@ -119,7 +119,7 @@ fn push_with_links<'a>(source: &'a str, plain: Range<usize>, out: &mut Vec<Spann
     out.extend((done < plain.end).then(|| text_event(source, done..plain.end)));
 }
 
-/// Returns true if a link starting after this text would be the tail of a longer address.
+/// Returns true if a link starting after this text would begin in the middle of a longer address.
 fn is_inside_word(before: &str) -> bool {
     let before = before.strip_suffix(['.', '_', '+', '-', '\'']).unwrap_or(before);
     // East Asian scripts put no space before a URL.

@@ -53,9 +53,9 @@ pub enum MarkdownCommand {
     DeleteColumn,
     /// Aligns the table column at the caret.
     Align(Align),
-    /// Stops Backspace at the start of a table cell.
+    /// Blocks Backspace at the start of a table cell.
     Backspace,
-    /// Stops Delete at the end of a table cell.
+    /// Blocks Delete at the end of a table cell.
     Delete,
     /// Continues or ends a list or quote. In a table, moves to the cell below.
     Enter,
@@ -87,12 +87,12 @@ pub struct MarkdownEdit {
     pub text: String,
     /// The selection in the new text.
     pub selection: Selection,
-    /// The changes to apply, in order. They only touch markup, so the text stays in place for concurrent
-    /// editors.
+    /// The changes to apply, in order. They only modify markup, so concurrent edits to the text itself are
+    /// unaffected.
     pub splices: Vec<Splice>,
 }
 
-/// A single change, in character offsets as documents use.
+/// A single change. Positions are character offsets, as in the document API.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Splice {
     /// The characters to delete.
@@ -102,7 +102,7 @@ pub struct Splice {
 }
 
 impl MarkdownEdit {
-    /// Replaces a range. A caret inside it or at either end moves after the new text.
+    /// Replaces a range. A caret inside the range or at either end moves to the end of the new text.
     pub(crate) fn replace(&mut self, range: Range<usize>, text: &str) {
         if self.text[range.clone()] == *text {
             return;
@@ -136,7 +136,7 @@ impl MarkdownEdit {
         self.selection = Selection { anchor: range.start, head: range.end };
     }
 
-    /// The selected lines, excluding the last if the selection ends at its very start.
+    /// The selected lines. The last line is excluded if the selection ends at the start of that line.
     pub(crate) fn selected_lines(&self) -> Vec<Range<usize>> {
         let Range { start, end } = self.selection.range();
         let lines = crate::lines::from(&self.text, start);

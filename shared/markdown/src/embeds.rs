@@ -48,7 +48,7 @@ impl Embed {
         }
     }
 
-    /// Returns its URL as written in a document.
+    /// Returns the embed's URL as written in a document.
     pub fn url(&self) -> String {
         match self {
             Embed::Picture(name) => format!("pictures/{name}"),
@@ -72,7 +72,7 @@ impl Embed {
         }
     }
 
-    /// Formats it as Markdown, with `words` as the alt text.
+    /// Formats the embed as Markdown, with `words` as the alt text.
     pub fn markdown(&self, words: &str) -> String {
         let plain = words.replace(['[', ']', '\\', '`', '<', '$', '\n', '\r'], " ");
         format!("![{}]({})", plain.trim(), self.url())

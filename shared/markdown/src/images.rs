@@ -6,8 +6,8 @@ use ring::digest::{SHA256, digest};
 /// Maximum image size in bytes.
 pub const PICTURE_BYTES_MAX: usize = 10 << 20;
 
-/// Maximum number of images ever added to one document. Removed images are still needed by its version
-/// history.
+/// Maximum number of images added over a document's lifetime. Removed images still count, because the version
+/// history needs them.
 pub const PICTURES_MAX: usize = 500;
 
 /// Maximum pixel count per image. A small file can decompress to more than a reader's available memory.
@@ -41,7 +41,7 @@ pub enum InvalidImage {
     /// Unsupported format or corrupt header.
     #[error("unsupported image type: use PNG, JPEG, GIF or WebP")]
     Unknown,
-    /// It has too many bytes or pixels.
+    /// The image exceeds the file size or pixel count limit.
     #[error("this image is too large: the limit is 10 MB and 50 megapixels")]
     TooLarge,
 }

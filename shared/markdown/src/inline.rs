@@ -69,8 +69,8 @@ fn toggle_at_caret(edit: &mut MarkdownEdit, mark: &str) {
     edit.select(caret..caret);
 }
 
-/// Moves a caret at the end of formatted text past the closing delimiters, so that Enter does not split them
-/// off. Returns false if there are none.
+/// If the caret is at the end of formatted text, moves it past the closing delimiters so that Enter does not
+/// push them to the next line. Returns false if there are no closing delimiters.
 pub(crate) fn exit_formatting(edit: &mut MarkdownEdit) -> bool {
     let (text, at) = (&edit.text, edit.selection.head);
     let ends_here = |span: &Range<usize>| {
@@ -183,7 +183,8 @@ fn trim(text: &str, range: Range<usize>) -> Range<usize> {
     range.end - rest.len()..range.end - rest.len() + rest.trim_end().len()
 }
 
-/// Maps a position through changes. `is_after` puts it after text that is inserted exactly there.
+/// Maps a position through a list of changes. If `is_after` is set, text inserted exactly at the position
+/// ends up before it.
 fn map_position(changes: &Changes, at: usize, is_after: bool) -> usize {
     let earlier = changes.iter().filter(|(range, _)| range.start < at + usize::from(is_after));
     earlier.fold(at, |moved, (range, text)| moved + text.len() - (range.end.min(at) - range.start))

@@ -42,7 +42,7 @@ pub use embeds::Embed;
 pub use images::{DocumentImage, InvalidImage, PICTURE_BYTES_MAX, PICTURES_MAX};
 pub use outline::{Heading, outline};
 pub use plain::plain_text;
-pub use repair::{Cause, TableRepairState, repair};
+pub use repair::{ChangeCause, TableRepairState, repair};
 pub use spans::{Grid, Span, SpanKind, find_parse_start, spans};
 pub use tables::{Align, caret_in_cell, fit_to_table, follow_cell};
 

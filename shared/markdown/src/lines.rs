@@ -26,7 +26,7 @@ pub(crate) fn block(text: &str, at: usize, test: impl Fn(&str) -> bool) -> Vec<R
     from(text, first.map_or(at, |line| line.start)).take_while(passes).collect()
 }
 
-/// The length of a string's leading run of these characters.
+/// Returns the length of the string's prefix that consists only of the given characters.
 pub(crate) fn leading_run_len(text: &str, of: &str) -> usize {
     text.len() - text.trim_start_matches(|letter| of.contains(letter)).len()
 }

@@ -3,7 +3,7 @@
 use crate::edit::MarkdownEdit;
 use crate::lines::{self, Prefix};
 
-/// Starts the next item or quote line. An empty one is outdented instead.
+/// Starts the next list item or quote line. If the current line is empty, outdents it instead.
 pub(crate) fn continue_block(edit: &mut MarkdownEdit) -> Option<()> {
     let (text, selected) = (&edit.text, edit.selection.range());
     let line = lines::at(text, selected.start);
@@ -62,8 +62,8 @@ fn item_above(text: &str, at: usize, test: impl Fn(usize) -> bool) -> Option<Pre
         .find(|prefix| prefix.is_item() && test(prefix.lead.len()))
 }
 
-/// Renumbers `count` lines from the start of the selection. Other items are numbered at render time, because
-/// concurrent rewrites of a number would accumulate.
+/// Renumbers `count` lines from the start of the selection. Other items are renumbered only at render time,
+/// because concurrent rewrites of the same number would be concatenated.
 fn renumber(edit: &mut MarkdownEdit, count: usize) {
     let own: Vec<_> = lines::from(&edit.text, edit.selection.range().start).take(count + 1).collect();
     // The indentation and the last number of each open list.
@@ -85,8 +85,8 @@ fn renumber(edit: &mut MarkdownEdit, count: usize) {
         let is_own =
             own.iter().position(|it| *it == line).is_some_and(|index| index < count || last.is_none());
         if let Some(number) = number.filter(|_| is_own) {
-            // Replace the whole marker: two colliding markers can be told apart, but two colliding numbers
-            // cannot.
+            // Replace the whole marker, because two concurrently inserted markers can be told apart, whereas
+            // two bare numbers would run together.
             let rest = &prefix.marker[prefix.digits().len()..];
             changes.push((start..start + prefix.marker.len(), format!("{number}{rest}")));
         }

@@ -18,7 +18,7 @@ pub struct Heading {
     pub words: String,
 }
 
-/// Returns the first non-empty headings.
+/// Returns the non-empty headings, up to `HEADINGS_MAX`.
 pub fn outline(text: &str) -> Vec<Heading> {
     let (mut headings, mut open) = (Vec::new(), None);
     for (event, range) in parse(text) {

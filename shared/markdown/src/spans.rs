@@ -12,22 +12,24 @@ use crate::tables::{Align, cell_around, cells, content};
 /// Maximum footnote label length in characters.
 const LABEL_CHARS_MAX: usize = 100;
 
-/// Maximum context parsed before and after the requested range. Only a code block can be longer.
+/// Maximum number of context bytes parsed before and after the requested range. Only a code block can exceed
+/// this limit.
 const CONTEXT_BYTES_MAX: usize = 8 * 1024;
 
-/// Maximum size of a numbered list that is parsed from its first item, which determines all its numbers.
+/// Maximum size of a numbered list that is parsed from its start. The first item determines the numbering of
+/// all the others.
 const LIST_BYTES_MAX: usize = 256 * 1024;
 
 /// Maximum depth of a styled element. Each quote scans all its lines, so unlimited nesting would freeze the
 /// desktop app.
 const DEPTH_MAX: usize = 32;
 
-/// A styled source range. Spans can overlap: a bold word in a heading is in two.
+/// A styled source range. Spans can overlap: a bold word in a heading belongs to two spans.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
-    /// Its byte range.
+    /// The byte range in the source.
     pub range: Range<usize>,
-    /// Its style.
+    /// The style to apply.
     pub kind: SpanKind,
 }
 
@@ -62,7 +64,7 @@ pub enum SpanKind {
     Table,
     /// A table rendered as a grid.
     Grid(Grid),
-    /// The prefix of a list item or quoted line. Wrapped lines align with its end.
+    /// The prefix of a list item or quoted line. Wrapped lines are indented to the end of the prefix.
     Prefix,
     /// Visible markup.
     Mark,
@@ -122,7 +124,7 @@ pub fn find_parse_start(text: &str, position: usize) -> usize {
         }
         let rest = line.trim_ascii_start();
         let depth = line.len() - rest.len();
-        // A fence in a list ends with its item.
+        // A fenced code block inside a list item ends when the item ends.
         fence = fence.filter(|(opened, _)| rest.is_empty() || depth >= *opened);
         let is_far = position - found > CONTEXT_BYTES_MAX;
         let was_in_list = is_in_list;
@@ -365,7 +367,7 @@ impl<'a> SpanBuilder<'a> {
                 .flat_map(|row| row.iter().skip(columns))
                 .all(|extra| content(text, extra).is_empty());
         rows.iter_mut().for_each(|row| row.truncate(columns));
-        // The pipes show while they are being typed or selected.
+        // Show the pipes while they are being typed or selected.
         let is_in_cell = self.carets.is_some_and(|[one, other]| {
             (lines.iter().zip(&rows).enumerate()).any(|(index, (line, row))| {
                 let is_complete = row.len() == columns && text[line.clone()].ends_with('|');
@@ -387,7 +389,7 @@ impl<'a> SpanBuilder<'a> {
         let aligns = rows.remove(1).into_iter().map(|dashes| Align::from_delimiter(&text[dashes])).collect();
         let carets = self.carets.unwrap_or_default();
         let visible = |cell: &Range<usize>| {
-            // A space that was just typed must move the caret.
+            // Keep trailing spaces up to the caret visible, so that typing a space moves the caret.
             let (content, inside) = (content(text, cell), carets.into_iter().filter(|at| *at <= cell.end));
             (cell.start - 1, content.start..inside.fold(content.end, usize::max))
         };

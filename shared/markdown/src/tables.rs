@@ -1,4 +1,5 @@
-//! Table commands. They never pad cells to align the pipes, because concurrent rewrites would accumulate.
+//! Table commands. They never pad cells to align the pipes, because padding from concurrent edits would
+//! accumulate.
 
 use std::ops::Range;
 
@@ -37,7 +38,7 @@ impl Align {
         }
     }
 
-    /// The share of a cell's spare width that goes before its content.
+    /// The fraction of a cell's unused width to place before its content.
     pub fn left_padding(self, free: usize) -> usize {
         match self {
             Align::Left => 0,
@@ -79,7 +80,8 @@ pub(crate) fn end_of_block(text: &str, at: usize) -> usize {
     rows.last().unwrap_or_else(|| lines::at(text, at)).end
 }
 
-/// Inserts a table below the caret. It includes its own line breaks, so concurrent insertions stay separate.
+/// Inserts a table below the caret. The inserted text includes the surrounding line breaks, so concurrently
+/// inserted tables do not merge.
 pub(crate) fn insert(edit: &mut MarkdownEdit) -> Option<()> {
     Table::at(&edit.text, edit.selection.head).is_none().then_some(())?;
     let end = end_of_block(&edit.text, edit.selection.head);
@@ -99,7 +101,7 @@ pub(crate) fn select_adjacent_cell(edit: &mut MarkdownEdit, forward: bool) -> Op
     table.select(edit, table.neighbor(forward).unwrap_or_default())
 }
 
-/// Selects the cell below. An empty last row ends the table.
+/// Selects the cell below. In an empty last row, exits the table instead.
 pub(crate) fn select_cell_below(edit: &mut MarkdownEdit) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let line = table.rows[table.row].clone();
@@ -175,8 +177,9 @@ pub(crate) fn delete_column(edit: &mut MarkdownEdit) -> Option<()> {
     table.place_caret(edit, (table.row, table.column.min(table.columns - 2)))
 }
 
-/// Keeps a caret in its cell after another user has moved or deleted rows or columns. It was at `from` in the
-/// text `before`, and the change has left it at `to`. Returns `None` outside tables.
+/// Keeps the caret in the same cell after another user has moved or deleted rows or columns. `from` is the
+/// caret's position in the old text (`before`), and `to` is its position after the change. Returns `None`
+/// outside tables.
 pub fn follow_cell(before: &str, from: usize, text: &str, to: usize) -> Option<usize> {
     let (old, new) = (Table::at(before, from)?, Table::at(text, to)?);
     let cell = cell_around(before, old.rows[old.row].clone(), from..from)?;
@@ -202,7 +205,7 @@ pub(crate) fn align(edit: &mut MarkdownEdit, align: Align) -> Option<()> {
     Some(())
 }
 
-/// Handles Backspace, or Delete if `forward`, where it would remove the border of a cell.
+/// Intercepts Backspace (or Delete, if `forward` is set) when it would remove a cell border.
 pub(crate) fn guard_border(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
     let at = Some(edit.selection.head).filter(|at| *at == edit.selection.anchor)?;
     let table = Table::at(&edit.text, at).filter(|table| table.row != DELIMITER)?;
@@ -213,8 +216,8 @@ pub(crate) fn guard_border(edit: &mut MarkdownEdit, forward: bool) -> Option<()>
     (is_at_border || (forward && at == row.start)).then(|| edit.select(caret..caret))
 }
 
-/// Adapts text that is typed or pasted at `at`, so that it neither breaks out of a grid's cell nor joins the
-/// grid above it. Returns `None` if the text is fine as it is.
+/// Adjusts text typed or pasted at `at` so that it does not split a table cell or become part of the table
+/// above. Returns `None` if no adjustment is needed.
 pub fn fit_to_table(text: &str, at: usize, inserted: &str) -> Option<String> {
     let previous = text.get(..at)?.chars().next_back()?;
     let is_near = |span: &Span| span.range.start < at && at <= span.range.end + 1;
@@ -234,14 +237,14 @@ pub fn fit_to_table(text: &str, at: usize, inserted: &str) -> Option<String> {
     (fitted != inserted).then(|| fitted.to_owned())
 }
 
-/// Returns the cell of a row that contains `range`, unless it still lacks its closing pipe.
+/// Returns the cell in a row that contains `range`, unless that cell has no closing pipe yet.
 pub(crate) fn cell_around(text: &str, row: Range<usize>, range: Range<usize>) -> Option<Range<usize>> {
     let mut closed = cells(text, row.clone()).into_iter().filter(|cell| cell.end < row.end);
     closed.find(|cell| cell.start <= range.start && range.end <= cell.end)
 }
 
-/// Moves a caret out of a table's hidden markup and into a cell. `to` is its new position, and `from` the old
-/// one if a key moved it. Returns `None` outside tables.
+/// Moves the caret out of a table's hidden markup and into a cell. `to` is the caret's new position, and
+/// `from` is its previous position if it was moved with the keyboard. Returns `None` outside tables.
 pub fn caret_in_cell(text: &str, from: Option<usize>, to: usize) -> Option<usize> {
     let table = Table::at(text, to)?;
     let (start, end) = (table.rows[0].start, table.rows.last()?.end);
@@ -252,7 +255,7 @@ pub fn caret_in_cell(text: &str, from: Option<usize>, to: usize) -> Option<usize
         row => row,
     };
     let below = (end + 1).min(text.len());
-    // There must be a way to type before and after a table at either end of the document.
+    // Users must be able to type before a table at the start of the document, and after a table at the end.
     if to == 0 || to == text.len() {
         return Some(to);
     }
@@ -272,7 +275,7 @@ pub fn caret_in_cell(text: &str, from: Option<usize>, to: usize) -> Option<usize
     clamp((row, old.column))
 }
 
-/// A table, and a cell in it.
+/// A table and its current cell.
 struct Table {
     rows: Vec<Range<usize>>,
     row: usize,

@@ -77,7 +77,7 @@ fn in_web_app(task: &str, inputs: impl Into<Value>) -> Value {
 }
 
 #[test]
-fn both_apps_have_the_same_commands() {
+fn desktop_and_web_commands_match() {
     assert_eq!(in_web_app("commands", [()])[0], json!(COMMANDS.map(|(name, _)| name).to_vec()));
 }
 
@@ -126,7 +126,7 @@ fn render_preview(text: &str, selection: Selection) -> String {
 }
 
 #[test]
-fn shared_desktop_and_web_cases_pass() {
+fn behavior_matches_shared_fixtures() {
     let cases =
         include_str!("../cases.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     for case in cases {

@@ -1,5 +1,5 @@
-//! Measures write downtime after a primary is killed, and the cost of a QUORUM write. Alternates between our
-//! nodes and redis-server.
+//! Measures write downtime after a primary is killed, and the cost of a QUORUM write. Runs alternate between
+//! rustidocs-node and redis-server.
 //!
 //! Prints JSON. Run with `cargo xtask bench failover`.
 
@@ -14,9 +14,9 @@ use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 
-/// Number of kills per server.
+/// Number of times a primary is killed, per server implementation.
 const KILLS: usize = 10;
-/// Number of throughput rounds, each at ONE and at QUORUM.
+/// Number of throughput rounds. Each round measures both the ONE and QUORUM consistency levels.
 const ROUNDS: usize = 15;
 const ROUND: Duration = Duration::from_secs(2);
 const CLIENTS: usize = 50;

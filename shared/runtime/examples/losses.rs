@@ -2,7 +2,7 @@
 //! primary is paused and later resumed. Alternates between redis-server, our nodes at ONE and our nodes at
 //! QUORUM.
 //!
-//! All servers get the same write rate, even when they do not reply.
+//! Writes are sent to every server at the same rate, even when it stops replying.
 //!
 //! Prints JSON. Run with `cargo xtask bench losses`.
 
@@ -20,7 +20,7 @@ use rustidocs_runtime::time::{Duration, Instant};
 /// Default number of rounds per scenario.
 const ROUNDS: usize = 5;
 const CLIENTS: usize = 8;
-/// Total writes per second across all clients. Every server can handle more.
+/// Total writes per second across all clients. This is below the capacity of every server tested.
 const WRITES_PER_SECOND: u32 = 40_000;
 /// Interval at which a client sends writes.
 const TICK: Duration = Duration::from_millis(5);
@@ -139,7 +139,7 @@ fn is_primary(cluster: &Cluster, node: usize) -> bool {
 }
 
 /// Increments a key at a fixed rate until the server returns an error or disconnects. Returns the highest
-/// reply.
+/// acknowledged value.
 fn increment_until_error(port: u16, key: &str, consistency: Option<&str>) -> i64 {
     let mut wire = BlockingConnection::connect(port);
     if let Some(consistency) = consistency {

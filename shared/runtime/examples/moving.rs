@@ -1,5 +1,6 @@
-//! Measures migrating 4,096 slots with 200,000 keys under load, and the impact on clients. Compares CLUSTER
-//! MIGRATESLOTS with redis-cli, which is run against both our nodes and redis-server.
+//! Measures the migration of 4,096 slots with 200,000 keys under load, and its impact on clients. Compares
+//! CLUSTER MIGRATESLOTS with resharding via redis-cli, which is run against both rustidocs-node and
+//! redis-server.
 //!
 //! Prints JSON. Run with `cargo xtask bench moving`.
 

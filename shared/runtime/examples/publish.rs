@@ -1,5 +1,5 @@
-//! Measures the cluster-wide cost of publishing one message. Alternates between six of our nodes and six
-//! redis-servers.
+//! Measures the cluster-wide cost of publishing one message. Runs alternate between six-node clusters of
+//! rustidocs-node and redis-server.
 //!
 //! Uses one subscriber on one node and one publisher on another. Prints JSON. Run with `cargo xtask bench
 //! publish`.
@@ -15,14 +15,14 @@ use rustidocs_runtime::testing::node::{ServerBinary, TestNode};
 use rustidocs_runtime::testing::wire::BlockingConnection;
 use shared::resp::write;
 
-/// Number of rounds, each with both clusters.
+/// Number of rounds. Each round measures both clusters.
 const ROUNDS: usize = 9;
 /// Message size in bytes.
 const MESSAGE_BYTES: usize = 100;
 /// Number of requests in flight, and number of messages per round.
 const LOADS: [(usize, usize); 2] = [(1, 20_000), (16, 200_000)];
-/// Use Redis's default node timeout. With a short one, redis-server resets links to peers that are busy with
-/// messages, and loses those messages.
+/// Use Redis's default node timeout. With a shorter timeout, redis-server resets links to peers that are busy
+/// processing messages, and those messages are lost.
 const OPTIONS: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "15000"];
 /// Clock ticks per second in `/proc/PID/stat`. Always 100 in user space, whatever the kernel uses.
 const TICKS_PER_SECOND: f64 = 100.0;

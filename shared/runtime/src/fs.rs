@@ -76,8 +76,8 @@ pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
 ///
 /// The OS rejects the hint for this file.
 pub fn begin_writeback(file: &File, bytes: Range<u64>) -> io::Result<()> {
-    // A safe substitute for `sync_file_range`: Linux starts writing the dirty pages and would then drop the
-    // clean ones, but there are none.
+    // A safe substitute for `sync_file_range`. On this hint, Linux starts writing back the dirty pages. It
+    // would also drop clean pages, but the range contains none.
     match NonZeroU64::new(bytes.end.saturating_sub(bytes.start)) {
         Some(length) => Ok(fadvise(file, bytes.start, Some(length), Advice::DontNeed)?),
         None => Ok(()),

@@ -1,5 +1,5 @@
-//! The single point of access to sockets, files, clocks and randomness. The simulation replaces them here and
-//! nowhere else.
+//! The single point of access to sockets, files, clocks and randomness. This is the only layer that the
+//! simulation replaces.
 //!
 //! # Layout
 //!

@@ -1,4 +1,4 @@
-//! OS randomness. Engines do not call this module; they are given an [`Rng`].
+//! Random numbers from the OS. Engines do not call these functions directly; an [`Rng`] is passed to them.
 
 /// A small, seedable random number generator for engines (xorshift64*). Do not use it for secrets.
 #[derive(Debug, Clone)]

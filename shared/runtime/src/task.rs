@@ -15,12 +15,12 @@ pub fn spawn<T: Send + 'static>(future: impl Future<Output = T> + Send + 'static
     tokio::spawn(future.boxed())
 }
 
-/// Runs blocking work on another thread. It is boxed for the same reason as in [`spawn`].
+/// Runs blocking work on another thread. The closure is boxed for the same reason as the future in [`spawn`].
 pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
     tokio::task::spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
 }
 
-/// A machine that futures can run on. There is only one.
+/// A handle to the machine that futures run on. Outside the simulation, there is only one machine.
 #[derive(Debug, Clone)]
 pub struct MachineHandle;
 

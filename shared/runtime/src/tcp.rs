@@ -10,8 +10,8 @@ use tokio::net::TcpSocket;
 pub use tokio::net::tcp::{ReadHalf, WriteHalf};
 pub use tokio::net::{TcpListener, TcpStream, ToSocketAddrs};
 
-/// Listens on an address, on the current runtime. An IPv6 listener does not accept IPv4 connections, which
-/// need their own.
+/// Listens on an address, using the current runtime. An IPv6 listener does not accept IPv4 connections, so
+/// IPv4 needs a separate listener.
 ///
 /// # Errors
 ///
@@ -40,8 +40,8 @@ pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     Ok(())
 }
 
-/// A connection in transit from the runtime that accepted it to the one that will serve it, registered with
-/// neither.
+/// A connection being handed over from the runtime that accepted it to the runtime that will serve it. It is
+/// not registered with either runtime.
 #[derive(Debug)]
 pub struct DetachedStream(std::net::TcpStream);
 

@@ -18,15 +18,16 @@ pub fn now_us() -> u64 {
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// Time since boot, including time suspended, which an [`Instant`] excludes. Use it where it matters that
-/// other machines kept running.
+/// Time since boot. Unlike [`Instant`], this includes time spent suspended. Use it when you need to account
+/// for other machines running during a suspend.
 pub fn uptime() -> Duration {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
     let seconds = u64::try_from(now.tv_sec).unwrap_or_default();
     Duration::new(seconds, u32::try_from(now.tv_nsec).unwrap_or_default())
 }
 
-/// A deadline for libraries that read the system clock themselves. It is in real time, even in a simulation.
+/// Returns a deadline for libraries that read the system clock directly. It uses the real clock, even in a
+/// simulation.
 pub fn real_deadline(after: Duration) -> std::time::Instant {
     std::time::Instant::now() + after
 }

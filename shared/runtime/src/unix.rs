@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 pub use tokio::net::UnixStream;
 
-/// Accepts connections at a path. Dropping it removes the path.
+/// A Unix socket listener. Dropping it removes the socket file.
 #[derive(Debug)]
 pub struct UnixListener {
     listener: tokio::net::UnixListener,
@@ -60,7 +60,8 @@ fn is_stale(path: &Path) -> bool {
         && net::UnixStream::connect(path).is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
 }
 
-/// An unregistered connection in transit to the runtime that will serve it.
+/// A connection being handed over to the runtime that will serve it. It is not yet registered with any
+/// runtime.
 #[derive(Debug)]
 pub struct DetachedUnixStream(net::UnixStream);
 

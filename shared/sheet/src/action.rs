@@ -48,9 +48,10 @@ pub enum SheetAction {
     Move(DimensionRange, usize),
     /// Freezes the first rows or columns. 0 unfreezes them.
     Freeze(Axis, usize),
-    /// Reorders the rows of a range. The list holds their current positions.
+    /// Reorders the rows of a range. The list gives the rows' current positions, in the new order.
     Sort(CellRange, Vec<usize>),
-    /// Extends the first range over the rest of the second. If the flag is true, cells are just copied.
+    /// Autofills the second range from the cells in the first. If the flag is true, the cells are copied
+    /// instead of continued as a series.
     Autofill(CellRange, CellRange, bool),
     /// Replaces the shared filter, hiding the given rows.
     Filter(Option<Filter>, Vec<DimensionKey>),
@@ -70,7 +71,7 @@ pub enum SheetAction {
     NameCells(CellRange, String),
     /// Binds a name (the first string) to a formula. An empty formula removes the name.
     DefineName(String, String),
-    /// Sets one user's part of a cell note. The first string is the user.
+    /// Sets one user's entry in a cell note. The first string is the user's name.
     Note(Position, String, String),
     /// Deletes the notes in a range.
     DeleteNotes(CellRange),
@@ -80,7 +81,7 @@ pub enum SheetAction {
         range: CellRange,
         /// Comma-separated values, or a range such as `=A1:A9`. An empty string removes the list.
         source: String,
-        /// Whether other input is rejected.
+        /// Whether values that are not in the list are rejected.
         strict: bool,
     },
     /// Applies a chart action to the sheet.
@@ -129,7 +130,7 @@ impl DimensionRange {
         DimensionRange { axis, at: *range.start(), count: range.end() - range.start() + 1 }
     }
 
-    /// The same-sized range just after this one, for insertion.
+    /// Returns a range of the same size immediately after this one, for use as an insertion target.
     pub fn after(self) -> DimensionRange {
         DimensionRange { at: self.at + self.count, ..self }
     }
@@ -217,7 +218,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// Fails if an action is rejected. The caller must ensure that only the first can be.
+    /// Fails if an action is rejected. The caller must ensure that only the first action can fail.
     pub fn apply_actions(&mut self, sheet: &str, actions: &[SheetAction]) -> Result<SheetEdit, EditError> {
         let mut all = self.begin();
         self.undo_stacks.lock().is_joining = true;
@@ -244,7 +245,7 @@ impl SheetDocument {
             Axis::Col => (&mut from.first_col, &mut from.last_col, &mut into.first_col),
         };
         if first == last {
-            // Nothing precedes the first row or column, so it is left unchanged.
+            // The first row or column has no predecessor to fill from, so it is left unchanged.
             let lines = self.workbook().sheet(sheet).ok_or(EditError::NoSheet)?.dimension(axis);
             *first = lines.unfiltered(0..*first).next_back().unwrap_or(*first);
         } else {

@@ -107,7 +107,7 @@ fn read(document: &Document) -> String {
     }
 }
 
-/// An edit by a user who has just opened the document. Returns `None` if a hostile peer has deleted
+/// Makes an edit as a user who has just opened the document. Returns `None` if a malicious peer has deleted
 /// everything editable.
 fn valid_edit(document: Document) -> Option<Vec<u8>> {
     match document.kind() {
@@ -124,8 +124,8 @@ fn valid_edit(document: Document) -> Option<Vec<u8>> {
     }
 }
 
-/// Enters a formula built by repeating each piece the given number of times. The document must reject it, or
-/// display a formula that means the same when re-entered.
+/// Enters a formula built by repeating each fragment the given number of times. The document must either
+/// reject it or display a formula that is equivalent when re-entered.
 pub fn formulas_round_trip(pieces: &[(String, u16)]) {
     let mut typed = "=".to_owned();
     for (piece, times) in pieces {

@@ -10,7 +10,7 @@ pub struct Locale {
     pub decimal: char,
     /// Thousands separator.
     pub thousands: char,
-    /// Digit group size before the last three digits: 2 in India, otherwise 3.
+    /// Size of the digit groups to the left of the last three digits: 2 in India, otherwise 3.
     pub group: usize,
     /// Order of day, month and year in a numeric date.
     pub order: DateOrder,
@@ -116,8 +116,8 @@ impl Locale {
         }
     }
 
-    /// Returns this locale with the given decimal separator, a period or a comma. The other becomes the
-    /// thousands separator.
+    /// Returns this locale with the given decimal separator, which is a period or a comma. The other
+    /// character becomes the thousands separator.
     pub fn with_decimal(self, decimal: char) -> Locale {
         Locale { decimal, thousands: if decimal == '.' { ',' } else { '.' }, ..self }
     }
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn locales_have_their_own_number_and_date_formats() {
+    fn number_and_date_formats_vary_by_locale() {
         use DateOrder::{DayMonthYear, MonthDayYear, YearMonthDay};
         for (name, decimal, thousands, order, separator, currency) in [
             ("en_US.UTF-8", '.', ',', MonthDayYear, '/', "$"),

@@ -38,7 +38,7 @@ pub struct PageSetup {
     pub landscape: bool,
     /// ECMA-376 paper size code: 1 is Letter, 8 is A3, and 0 and 9 are A4.
     pub paper: u8,
-    /// Maximum pages wide and tall. The sheet is scaled down to fit. 0 means unlimited.
+    /// Maximum width and height, in pages. The sheet is scaled down to fit. 0 means unlimited.
     pub fit: Option<[u16; 2]>,
     /// Scale in percent, if `fit` is not set.
     pub scale: Option<u16>,
@@ -63,7 +63,7 @@ pub enum SheetChange {
 }
 
 impl SheetProperties {
-    /// Returns the changes that give a new sheet these settings.
+    /// Returns the changes needed to apply these settings to a new sheet.
     pub(super) fn changes(&self) -> impl Iterator<Item = SheetChange> {
         let all = |it: &SheetProperties| {
             let SheetProperties { hidden, tab_color, hides_grid, iterates, page } = it.clone();

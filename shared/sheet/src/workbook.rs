@@ -64,11 +64,11 @@ pub struct Sheet {
     pub(super) merges: BTreeMap<String, (CellKey, CellKey)>,
     /// All merged ranges at their current positions.
     placed_merges: Merges,
-    /// The displayed merges: those that hide no content.
+    /// The merged ranges that are displayed, which excludes any that would hide content.
     merged: Merges,
     /// Conditional formatting rules, by id.
     pub(super) kept_rules: BTreeMap<Arc<str>, AnchoredRule>,
-    /// The same rules at their current positions, in order.
+    /// The conditional formatting rules resolved to their current positions, in order.
     rules: Vec<StoredRule>,
     repeated: RangeValuesCache,
     pub(super) taken_formats: InheritedFormatCache,
@@ -325,8 +325,8 @@ impl Sheet {
         self.merged.iter()
     }
 
-    /// Returns the merged ranges at their current positions. A range is omitted while any cell but its first
-    /// has content, which happens if one user sorts or fills cells while another merges them.
+    /// Returns the merged ranges at their current positions. A range is omitted as long as a cell other than
+    /// its first has content, which can happen if one user sorts or fills cells while another merges them.
     pub fn merged(&self) -> &Merges {
         &self.merged
     }
@@ -351,7 +351,8 @@ impl Sheet {
         !self.placed_merges.is_empty() && cells.is_none_or(|cells| cells.iter().any(is_covered))
     }
 
-    /// Recomputes which merges hide no content after cells change. Returns true if that set changed.
+    /// Recomputes which merges can be displayed without hiding content, after cells change. Returns true if
+    /// the result changed.
     pub(super) fn update_visible_merges(&mut self) -> bool {
         let merges = &self.placed_merges;
         let size = merges.iter().map(|range| range.cells()).fold(0, usize::saturating_add);
@@ -414,8 +415,8 @@ impl Sheet {
         CellKey { row: self.rows.arrangement().display_row(stored, col), col: self.cols.intern(col) }
     }
 
-    /// Returns the id of the row under which a cell is stored. Beside a sorted range, this is not the row
-    /// that shows the cell.
+    /// Returns the id of the row under which a cell is stored. For cells to the left or right of a sorted
+    /// range, this differs from the row where the cell is displayed.
     pub fn stored_row(&self, cell: CellKey) -> Cow<'_, str> {
         self.rows.id(self.rows.arrangement().stored_row(cell.row, &self.cols.id(cell.col)))
     }
@@ -478,8 +479,8 @@ impl Sheet {
         self.cells.extent(&self.rows, &self.cols)
     }
 
-    /// Returns the row and column counts up to the last with content, styles, notes or attributes. Inserting
-    /// or deleting beyond that loses nothing.
+    /// Returns the number of rows and columns up to the last one that has content, styles, notes or
+    /// attributes. Inserting or deleting beyond that point cannot lose data.
     pub(super) fn touched_extent(&self) -> (usize, usize) {
         let corners = self.merges.values().flat_map(|(one, other)| [*one, *other]);
         let beside = self.extent_of(self.notes.keys().copied().chain(corners));

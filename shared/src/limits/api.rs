@@ -3,16 +3,17 @@
 /// Maximum JSON request size, in bytes.
 pub const PROGRAM_JSON_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Maximum commands per request.
+/// Maximum number of commands per request.
 pub const PROGRAM_COMMANDS_MAX: usize = 1_000;
 
-/// Maximum text matches that one command changes. The merge engine traverses the text for each.
+/// Maximum number of text matches that one command changes. The merge engine traverses the text for each.
 pub const TEXT_MATCHES_MAX: usize = 1_000;
 
-/// Maximum document replicas that a service holds for API clients. The least recently used is evicted.
+/// Maximum number of document replicas that a service holds for API clients. The least recently used is
+/// evicted.
 pub const PROGRAM_SESSIONS_MAX: usize = 256;
 
-/// Maximum queued requests per document.
+/// Maximum number of queued requests per document.
 pub const PROGRAM_WAITING_MAX: usize = 256;
 
 /// Maximum bytes of text in the response to a value read.
@@ -21,32 +22,33 @@ pub const PROGRAM_VALUES_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Maximum `Idempotency-Key` length, in bytes.
 pub const IDEMPOTENCY_KEY_BYTES_MAX: usize = 255;
 
-/// Maximum idempotency keys per document. The oldest is evicted.
+/// Maximum number of idempotency keys per document. The oldest is evicted.
 pub const IDEMPOTENCY_KEYS_MAX: usize = 10_000;
 
-/// Time a document retains its keys after the latest one, in seconds.
+/// How long a document's idempotency keys are retained after the last one was added, in seconds.
 pub const IDEMPOTENCY_KEPT_SECONDS: u64 = 24 * 3_600;
 
-/// Maximum number of documents with a replica in one service.
+/// Maximum number of documents for which one service holds a replica.
 pub const REPLICAS_MAX: usize = 8_192;
 
-/// Maximum changes per document queued to become events. Further changes are coalesced.
+/// Maximum number of changes per document waiting to be turned into feed events. Further changes are
+/// coalesced.
 pub const FEED_PENDING_MAX: usize = 128;
 
-/// Maximum feed subscribers per document.
+/// Maximum number of feed subscribers per document.
 pub const FEED_FOLLOWERS_MAX: usize = 2_000;
 
 /// Maximum bytes of recent events kept per document for resuming clients.
 pub const FEED_KEPT_BYTES_MAX: usize = 1024 * 1024;
 
-/// Maximum webhooks per cluster.
+/// Maximum number of webhooks per cluster.
 pub const WEBHOOKS_MAX: usize = 16;
 
 /// Maximum webhook URL length, in bytes.
 pub const WEBHOOK_URL_BYTES_MAX: usize = 2_048;
 
-/// Maximum queued messages per webhook. Those with the latest retry time are evicted.
+/// Maximum number of queued messages per webhook. The messages with the latest retry time are evicted first.
 pub const WEBHOOK_WAITING_MAX: usize = 100_000;
 
-/// Maximum concurrent requests from one service to one webhook.
+/// Maximum number of concurrent requests from one service to one webhook.
 pub const WEBHOOK_REQUESTS_MAX: usize = 8;

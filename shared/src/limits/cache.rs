@@ -1,6 +1,7 @@
 //! Limits for using the node as a cache: `docs/building/cache.md`.
 
-/// Maximum HTTP connections per node. Each may hold a value, and `maxclients` counts only active requests.
+/// Maximum number of HTTP connections per node. Each may hold a value, and `maxclients` counts only active
+/// requests.
 pub const NODE_HTTP_CONNECTIONS_MAX: usize = 1_024;
 
 /// Maximum size of a value written over HTTP, in bytes. The node holds three copies until it is stored.
@@ -9,14 +10,15 @@ pub const NODE_HTTP_VALUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Timeout for an HTTP request head, in milliseconds. Also closes idle connections.
 pub const NODE_HTTP_HEAD_MS_MAX: u64 = 30_000;
 
-/// Timeout for an HTTP request including its body, in milliseconds. Covers a failover at the default node
-/// timeout. The client gets as long again to read the response.
+/// Timeout for an HTTP request including its body, in milliseconds. Long enough for a failover at the default
+/// node timeout. The client then has the same amount of time to read the response.
 pub const NODE_HTTP_REQUEST_MS_MAX: u64 = 60_000;
 
 /// Buffer size in each direction between a node and an in-process client, in bytes.
 pub const LOCAL_CLIENT_BUFFER_BYTES: usize = 64 * 1024;
 
-/// Maximum invalidations a node tracks, including finished ones. The oldest finished one is evicted.
+/// Maximum number of invalidations a node tracks, including finished ones. The oldest finished one is
+/// evicted.
 pub const INVALIDATIONS_MAX: usize = 64;
 
 /// Maximum invalidation pattern length, in bytes. It is sent once per slot.
@@ -25,13 +27,15 @@ pub const INVALIDATION_PATTERN_BYTES_MAX: usize = 1_024;
 /// Slots that an invalidation processes per round trip.
 pub const INVALIDATION_SLOTS_PER_ROUND: usize = 64;
 
-/// Keys scanned in each of those slots. A worker's other clients wait for one round.
+/// Number of keys scanned per slot in each invalidation round. The worker's other clients wait for the
+/// duration of one round.
 pub const INVALIDATION_KEYS_PER_STEP: usize = 64;
 
 /// Time without progress before an invalidation fails, in milliseconds. Covers several failovers.
 pub const INVALIDATION_STALL_MS_MAX: u64 = 120_000;
 
-/// Maximum tracked hot key candidates. A key seen more than once per this many samples is always included.
+/// Maximum number of tracked hot key candidates. A key seen more than once per this many samples is always
+/// included.
 pub const HOT_KEYS_MAX: usize = 512;
 
 /// Maximum length of a tracked key, in bytes.
@@ -40,19 +44,19 @@ pub const HOT_KEY_BYTES_MAX: usize = 1_024;
 /// Length of a hot key counting window, in milliseconds. The current and previous windows are used.
 pub const HOT_KEYS_WINDOW_MS: u64 = 10_000;
 
-/// Maximum reads tracked per partition for CLIENT TRACKING: about a million per node. A long key counts as
-/// several.
+/// Maximum number of reads tracked per partition for CLIENT TRACKING: about a million per node. A long key
+/// counts as several.
 pub const TRACKED_READS_PER_PARTITION_MAX: usize = 4_096;
 
 /// Maximum bytes of pushes queued for a tracking client. Beyond that it is disconnected, which signals that
 /// its cache is invalid.
 pub const TRACKING_PUSH_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Time a near cache trusts a node after sending its last answered request, in milliseconds. Bounds staleness
-/// if the node becomes unreachable.
+/// How long near cache entries from a node stay valid, in milliseconds, measured from when the last answered
+/// request was sent. Limits staleness if the node becomes unreachable.
 pub const NEAR_CACHE_LEASE_MS: u64 = 1_000;
 
-/// Maximum in-flight near cache reads per node, and maximum queued behind them.
+/// Maximum number of in-flight near cache reads per node. The same limit applies to queued reads.
 pub const NEAR_CACHE_READS_MAX: usize = 256;
 
 /// Size range of strings that get compressed, in bytes. Shorter ones barely shrink. Longer ones would hold

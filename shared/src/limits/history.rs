@@ -3,30 +3,31 @@
 /// Bytes of a document's edits batched in the cluster before upload to the object store.
 pub const HISTORY_BATCH_BYTES: usize = 256 * 1024;
 
-/// Bytes of edits before the history stores another full state, unless the state is larger. A version is
-/// rebuilt from the preceding state.
+/// Number of bytes of edits after which the history stores another full state, unless the state itself is
+/// larger. Each version is rebuilt from the preceding state.
 pub const HISTORY_REPLAY_BYTES: usize = 1024 * 1024;
 
-/// Maximum bytes a service buffers in the cluster while the object store is unavailable. Further edits get no
-/// version of their own.
+/// Maximum number of bytes that a service buffers in the cluster while the object store is unavailable.
+/// Further edits are not recorded as separate versions.
 pub const HISTORY_WAITING_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// Maximum documents per service with a pending history upload. Others wait until they are next closed.
+/// Maximum number of documents per service with a pending history upload. Additional documents are uploaded
+/// the next time they are closed.
 pub const HISTORY_UPLOADS_MAX: usize = 100_000;
 
 /// Maximum decompressed size of one object, and of all edits leading to one version, in bytes.
 pub const HISTORY_READ_BYTES_MAX: usize = 512 * 1024 * 1024;
 
-/// Maximum versions per response.
+/// Maximum number of versions per response.
 pub const VERSIONS_LISTED_MAX: usize = 100;
 
-/// Maximum authors listed per version.
+/// Maximum number of authors listed per version.
 pub const VERSION_AUTHORS_MAX: usize = 20;
 
 /// Maximum version name length, in bytes.
 pub const VERSION_NAME_BYTES_MAX: usize = 200;
 
-/// Maximum documents in a trash listing.
+/// Maximum number of documents in a trash listing.
 pub const TRASH_LISTED_MAX: usize = 1_000;
 
 /// Trash retention period, in days.
@@ -35,7 +36,7 @@ pub const TRASH_DAYS: u64 = 30;
 /// Age in days after which only named versions and each day's last version are listed.
 pub const VERSIONS_THINNED_DAYS: u64 = 30;
 
-/// Maximum cells, and columns, per sheet in a version diff.
+/// Maximum number of cells and columns per sheet in a version diff.
 pub const CHANGES_CELLS_MAX: usize = 10_000;
 /// See [`CHANGES_CELLS_MAX`].
 pub const CHANGES_COLUMNS_MAX: usize = 50;

@@ -3,11 +3,11 @@
 /// Nodes per machine: a primary, and a replica of another machine's primary. Their ports are consecutive.
 pub const MACHINE_NODES: u16 = 2;
 
-/// Minimum number of machines that keeps a majority when one fails.
+/// Minimum number of machines needed to retain a majority when one fails.
 pub const MACHINES_FOR_FAILOVER: usize = 3;
 
-/// The `replica-priority` that signals a node's machine is leaving. It spreads by gossip and ranks last in
-/// elections, which suits such a machine.
+/// The `replica-priority` value that signals that a node's machine is leaving the cluster. The value
+/// propagates through gossip, and has the useful side effect of ranking the node last in elections.
 pub const LEAVING_PRIORITY: u32 = i32::MAX as u32;
 
 /// Marker file next to the node directories, indicating that the cluster no longer needs them.

@@ -1,9 +1,9 @@
 //! Limits for members, the audit log and document search: `docs/using/sharing.md`.
 
-/// Maximum members per service, including API clients and removed members.
+/// Maximum number of members per service, including API clients and removed members.
 pub const MEMBERS_MAX: usize = 5_000;
 
-/// Maximum sessions and invitations per member. The one expiring soonest is evicted.
+/// Maximum number of sessions and invitations per member. The one expiring soonest is evicted.
 pub const MEMBER_PASSES_MAX: usize = 20;
 
 /// Days until a user must sign in again.
@@ -12,22 +12,22 @@ pub const SESSION_DAYS: u64 = 90;
 /// Days until an invitation expires.
 pub const INVITATION_DAYS: u64 = 7;
 
-/// Maximum members that a document is shared with individually.
+/// Maximum number of members that a document is shared with individually.
 pub const DOCUMENT_PEOPLE_MAX: usize = 200;
 
 /// Maximum length of a chain of links, each created using the previous one.
 pub const LINK_CHAIN_MAX: usize = 8;
 
-/// Maximum concurrent sign-ins waiting on the identity provider.
+/// Maximum number of concurrent sign-ins waiting on the identity provider.
 pub const SIGN_INS_MAX: usize = 32;
 
 /// Audit log capacity. The same number of failed sign-ins is kept separately.
 pub const AUDIT_ENTRIES_MAX: usize = 100_000;
 
-/// Maximum audit log entries per response.
+/// Maximum number of audit log entries per response.
 pub const AUDIT_LISTED_MAX: usize = 200;
 
-/// Maximum stars per user.
+/// Maximum number of starred documents per user.
 pub const STARS_MAX: usize = 1_000;
 
 /// Length of the recent documents list.
@@ -42,8 +42,9 @@ pub const SEARCH_TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum search query length, in bytes.
 pub const SEARCH_BYTES_MAX: usize = 256;
 
-/// Maximum results with an excerpt per response.
+/// Maximum number of search results per response that include a snippet.
 pub const SEARCH_EXCERPTS_MAX: usize = 30;
 
-/// Maximum workspaces whose metadata and search terms a service caches. The least recently used is evicted.
+/// Maximum number of workspaces whose metadata and search terms a service caches. The least recently used is
+/// evicted.
 pub const WORKSPACES_KEPT_MAX: usize = 64;

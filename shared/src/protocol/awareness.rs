@@ -1,6 +1,6 @@
-//! Awareness (y-protocols `awareness.js`): for each client, a clock and a small JSON state, such as a name
-//! and a caret. The state with the highest clock wins. The state `null` removes a client, and so do 30 s of
-//! silence.
+//! Awareness (y-protocols `awareness.js`). Each client has a clock and a small JSON state, such as a name and
+//! a caret. The state with the highest clock wins. A client is removed when its state is set to `null`, or
+//! after 30 s of inactivity.
 //!
 //! Awareness is not part of the document and is never saved. [`AWARENESS_CLIENTS_MAX`] and
 //! [`AWARENESS_BYTES_MAX`] limit its size.
@@ -65,7 +65,7 @@ pub enum AwarenessError {
 pub struct AwarenessEntry<'a> {
     /// The client.
     pub client: ClientId,
-    /// Its clock.
+    /// The client's clock.
     pub clock: u64,
     /// JSON, or `null` if the client is leaving.
     pub state: &'a str,
@@ -103,8 +103,9 @@ impl Awareness {
     }
 
     /// Applies a peer's update received at `now_ms`. Oversized states are ignored. `own` is the local client,
-    /// if any. A peer cannot change its state; the local client bumps its clock instead. If it appears in
-    /// `updated`, resend its state. (In y-protocols, a peer can replace the state but not remove it.)
+    /// if any. Peers cannot change the local client's state; an attempt bumps the local clock instead. If
+    /// `own` appears in `updated`, the caller should resend its state. (In y-protocols, a peer can replace
+    /// the state but not remove it.)
     ///
     /// # Errors
     ///

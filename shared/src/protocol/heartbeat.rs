@@ -3,9 +3,10 @@
 //! A client must distinguish a dead connection from a slow one, but browsers expose neither pings nor message
 //! progress. The service therefore sends a frame at least every [`EVERY`] and keeps frames small:
 //!
-//! - A binary frame that begins with [`PART`] holds the next bytes of a message.
-//! - An empty frame ends that message and gives its type: text or binary. Short messages are not split.
-//! - An empty part is the [`PULSE`], which only signals that the connection is alive.
+//! - A binary frame that begins with [`PART`] contains the next fragment of a message.
+//! - An empty frame terminates the message and determines its type: text or binary. Short messages are not
+//!   split.
+//! - A fragment with no payload is a heartbeat ([`PULSE`]), which only signals that the connection is alive.
 //!
 //! The web app implements this in `doc-service/web/src/socket.ts`.
 
@@ -15,7 +16,7 @@ use bytes::{Bytes, BytesMut};
 
 use crate::limits::MESSAGE_BYTES_MAX;
 
-/// First byte of a part. No [message](super::Message) begins with it.
+/// First byte of a message fragment. No [message](super::Message) begins with this byte.
 pub const PART: u8 = 127;
 
 /// The frame that a service sends when it has nothing else to send.
@@ -24,15 +25,16 @@ pub const PULSE: &[u8] = &[PART];
 /// Maximum interval between frames from the service.
 pub const EVERY: Duration = Duration::from_secs(2);
 
-/// Time without a frame before a client reconnects.
+/// How long a client waits without receiving a frame before it reconnects.
 pub const SILENCE_MAX: Duration = Duration::from_secs(5);
 
-/// Maximum message bytes per frame. A 14 kbit/s connection delivers them within [`SILENCE_MAX`].
+/// Maximum payload per frame, in bytes. A 14 kbit/s connection can deliver a full frame within
+/// [`SILENCE_MAX`].
 pub const PART_BYTES_MAX: usize = 8 * 1024;
 
 const _: () = assert!(EVERY.as_millis() * 2 < SILENCE_MAX.as_millis());
 
-/// Splits a message into part frames. An empty frame must follow them.
+/// Splits a message into fragments, one per frame. The caller must send an empty frame after the last one.
 pub fn parts(message: &[u8]) -> impl Iterator<Item = Bytes> {
     message.chunks(PART_BYTES_MAX).map(|part| [&[PART], part].concat().into())
 }
@@ -42,7 +44,7 @@ pub fn parts(message: &[u8]) -> impl Iterator<Item = Bytes> {
 #[error("the message exceeds the limit of {MESSAGE_BYTES_MAX} bytes")]
 pub struct TooLong;
 
-/// Reassembles an incoming message from its parts.
+/// Reassembles an incoming message from its fragments.
 #[derive(Debug, Default)]
 pub struct MessageAssembler(BytesMut);
 
@@ -50,7 +52,7 @@ impl MessageAssembler {
     /// Consumes a binary frame. Returns the message it completes, if any.
     ///
     /// # Errors
-    /// Fails if the parts exceed the message size limit.
+    /// Fails if the combined fragments exceed the message size limit.
     pub fn push_frame(&mut self, frame: Bytes) -> Result<Option<Bytes>, TooLong> {
         match frame.split_first() {
             Some((&PART, part)) if self.0.len() + part.len() > MESSAGE_BYTES_MAX => Err(TooLong),
@@ -69,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reassembles_any_message_from_parts_and_heartbeats() {
+    fn reassembles_fragments_interleaved_with_heartbeats() {
         let (message, mut arrived) = (vec![PART; 2 * PART_BYTES_MAX + 1], MessageAssembler::default());
         for frame in parts(&message).chain([Bytes::from_static(PULSE)]) {
             assert_eq!(arrived.push_frame(frame), Ok(None));
@@ -79,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn unterminated_parts_hit_the_size_limit() {
+    fn unterminated_message_hits_the_size_limit() {
         let (message, mut arrived) = (vec![0; MESSAGE_BYTES_MAX + 1], MessageAssembler::default());
         assert!(parts(&message).any(|frame| arrived.push_frame(frame) == Err(TooLong)));
     }

@@ -81,8 +81,8 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if the remaining bytes cannot hold them, [`Lib0Error::Number`] if the count is
-    /// too large.
+    /// [`Lib0Error::End`] if the remaining input is too short for that many elements, [`Lib0Error::Number`]
+    /// if the count is too large.
     #[inline]
     pub fn count(&mut self, size: usize) -> Result<usize, Lib0Error> {
         let count = usize::try_from(self.number()?).map_err(|_| Lib0Error::Number)?;
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_unterminated_numbers_and_those_over_53_bits() {
+    fn rejects_unterminated_numbers_and_numbers_over_53_bits() {
         let mut out = Vec::new();
         write_number(&mut out, NUMBER_MAX + 1);
         assert_eq!(Lib0Reader::new(&out).number(), Err(Lib0Error::Number));

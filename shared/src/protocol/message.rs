@@ -9,8 +9,8 @@ const SYNC: u64 = 0;
 const AWARENESS: u64 = 1;
 const AUTH: u64 = 2;
 const QUERY_AWARENESS: u64 = 3;
-/// Higher than any type used by y-websocket and related libraries. Clients that do not recognize it ignore it
-/// and log a console message.
+/// This message type is higher than any used by y-websocket and related libraries. Clients that do not
+/// recognize the type ignore the message and log it to the console.
 const SAVED: u64 = 101;
 const ACCESS: u64 = 102;
 const STATELESS: u64 = 103;
@@ -24,7 +24,8 @@ const PERMISSION_DENIED: u64 = 0;
 /// A message that borrows from the frame it was decoded from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Message<'a> {
-    /// A request for all edits that the sender lacks. Carries the sender's state vector as Yjs v1 bytes.
+    /// A request for all edits that the sender is missing. Carries the sender's state vector in Yjs v1
+    /// encoding.
     SyncStep1(&'a [u8]),
     /// The reply to [`Message::SyncStep1`]: one Yjs v1 update.
     SyncStep2(&'a [u8]),
@@ -36,8 +37,8 @@ pub enum Message<'a> {
     QueryAwareness,
     /// The server denied access, with the reason.
     PermissionDenied(&'a str),
-    /// This connection's edits that are *saved*, on disk and on a replica. Sent only to clients that opt in
-    /// (`?saved=1`).
+    /// Reports which of this connection's edits are *saved*, meaning on disk and on a replica. Sent only to
+    /// clients that opt in (`?saved=1`).
     Saved {
         /// The clocks of the saved edits. Yjs deletions have no clock, so the vector does not cover them.
         vector: StateVector,
@@ -46,7 +47,8 @@ pub enum Message<'a> {
         edits: u64,
     },
     /// The client's document permissions: `people::Access` from `rustidocs-document`, as JSON. The service
-    /// sends it first, and again on every change, but only to clients that opt in (`?access=1`).
+    /// sends this as its first message and whenever the permissions change, but only to clients that opt in
+    /// (`?access=1`).
     Access(&'a str),
     /// A HocuspocusProvider stateless message on a document's channel. It is never logged and reaches only
     /// other clients using that provider.
@@ -76,7 +78,8 @@ pub enum InvalidMessage {
 }
 
 impl<'a> Message<'a> {
-    /// Decodes one message from a document's channel. Only its [author](split_author) may follow it.
+    /// Decodes one message from a document's channel. The only trailing data allowed is the [author
+    /// suffix](split_author).
     ///
     /// # Errors
     ///

@@ -1,5 +1,5 @@
-//! State vectors: for each client, the clock up to which its edits are known (Yjs). Clients are sorted, so
-//! that equal vectors have equal bytes.
+//! Yjs state vectors, which map each client to the clock up to which its edits have been received. Clients
+//! are sorted so that equal vectors encode identically.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +8,8 @@ use super::lib0::{Lib0Error, Lib0Reader, write_number};
 /// A Yjs client id: a random number of at most 53 bits that identifies an author.
 pub type ClientId = u64;
 
-/// The first reserved id. No author uses this or a higher one. They are for edits that every client generates
-/// identically, such as the rows of a growing sheet.
+/// The first reserved client id. Ids from this value upward are never assigned to an author. They are used
+/// for edits that every client generates identically, such as the rows added when a sheet grows.
 pub const FIRST_RESERVED_CLIENT: ClientId = (1 << 53) - (1 << 32);
 
 /// The next expected clock for each client. Clients not in the vector are at clock 0.
@@ -22,12 +22,12 @@ impl StateVector {
         StateVector::default()
     }
 
-    /// The clock up to which this client's edits are known.
+    /// Returns the clock up to which this client's edits have been received.
     pub fn clock(&self, client: ClientId) -> u32 {
         self.0.get(&client).copied().unwrap_or(0)
     }
 
-    /// Raises a client's clock to `clock` if it is lower.
+    /// Advances a client's clock to `clock`, unless it is already higher.
     pub fn raise(&mut self, client: ClientId, clock: u32) {
         if clock > 0 {
             let known = self.0.entry(client).or_insert(clock);
@@ -35,7 +35,7 @@ impl StateVector {
         }
     }
 
-    /// Raises every clock to the one in `other` if that is higher.
+    /// Merges `other` into this vector, keeping the higher clock for each client.
     pub fn merge(&mut self, other: &StateVector) {
         for (client, clock) in other.iter() {
             self.raise(client, clock);

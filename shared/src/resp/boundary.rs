@@ -1,7 +1,8 @@
 //! Finds the end of a reply without recursion, resuming where it left off as more bytes arrive.
 //!
 //! This runs before the redis-protocol decoder, which recurses at every level and restarts from the first
-//! byte on incomplete input. That would parse a 100,000-edit log 1,000 times if it arrived in 1,000 chunks.
+//! byte on incomplete input. On its own, that decoder would parse a 100,000-edit log 1,000 times if the log
+//! arrived in 1,000 chunks.
 
 use super::Protocol;
 use super::error::ProtocolError;
@@ -12,7 +13,8 @@ use crate::limits::{BULK_BYTES_MAX, INLINE_BYTES_MAX, REPLY_BYTES_MAX, REPLY_NES
 pub struct BoundaryScanner {
     /// Length of the complete elements found so far, in bytes.
     at: usize,
-    /// Remaining element count of each open aggregate, outermost first. The first is for the reply itself.
+    /// Number of elements remaining in each open aggregate, outermost first. The first entry represents the
+    /// reply itself.
     due: Vec<usize>,
 }
 
@@ -53,7 +55,7 @@ impl BoundaryScanner {
                     *due -= 1;
                     (next, count)
                 }
-                // The value that the attribute describes is still to come.
+                // An attribute is followed by the value it describes, which has not been read yet.
                 Element::Attribute { count, next } => (next, count),
             };
             if next > REPLY_BYTES_MAX || inside > REPLY_BYTES_MAX / ELEMENT_BYTES_MIN {
@@ -165,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_end_where_their_last_element_ends() {
+    fn reply_boundary_follows_last_element() {
         for reply in [
             &b"+OK\r\n"[..],
             b"$3\r\nabc\r\n",

@@ -20,7 +20,7 @@ pub fn text(number: f64) -> String {
             (number as i64).to_string()
         };
     }
-    // The shortest digits with an exponent, as in `-d.ddde-7`.
+    // The shortest representation in scientific notation, such as `-d.ddde-7`.
     let scientific = format!("{number:e}");
     let Some((mantissa, exponent)) = scientific.split_once('e') else { return scientific };
     let exponent: i32 = exponent.parse().unwrap_or_default();

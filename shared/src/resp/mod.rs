@@ -7,8 +7,8 @@
 //! - [`request`]: parses client requests as ranges into the read buffer. [`inline`]: splits requests typed
 //!   into `nc`.
 //! - [`write`]: writes replies and requests into a buffer. [`double`]: writes floating-point numbers.
-//! - [`value`]: a reply as a tree. [`reply`]: reads replies from the read buffer. [`boundary`]: finds their
-//!   ends.
+//! - [`value`]: a reply as a tree. [`reply`]: reads replies from the read buffer. [`boundary`]: finds where
+//!   each reply ends.
 //! - [`error`]: protocol errors.
 
 pub mod boundary;
@@ -24,7 +24,7 @@ pub use error::ProtocolError;
 pub use reply::ReplyDecoder;
 pub use value::{ServerError, Value};
 
-/// The RESP version of a connection. It is 2 until `HELLO 3`.
+/// The RESP version of a connection. Connections use RESP2 until the client sends `HELLO 3`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Protocol {
     /// RESP2: simple strings, errors, integers, bulk strings and arrays.

@@ -84,7 +84,7 @@ impl ReplyDecoder {
             && let Some(line) = rest.iter().position(|&byte| byte == b'\n')
             && end >= line + 4
         {
-            // The scan has verified that all parts are present: `$`, the line, the bytes and CRLF.
+            // The scan has verified that all parts are present: `$`, the length line, the payload and CRLF.
             return Ok(Value::Bulk(bytes.slice(line + 2..end - 2)));
         }
         match self.protocol {

@@ -7,8 +7,9 @@
 //! - It takes 5 to 15 times as long: 325 ns instead of 21 ns for a GET, and 480 ns instead of 30 ns for a SET
 //!   of 100 bytes (`cargo bench -p shared --bench resp`, best of three runs on two busy cores).
 //!
-//! Each call restarts at the first byte, and `needed` keeps the number of calls low. Inside a bulk string, it
-//! is the end of the string. For other long requests, it is 25% more than the buffered bytes.
+//! Each call restarts at the first byte, so `needed` is used to keep the number of calls low. In the middle
+//! of a bulk string, `needed` is the end of that string. For other long requests, it is 25% more than the
+//! number of bytes buffered.
 
 use std::ops::Range;
 
@@ -46,11 +47,12 @@ pub enum DecodedRequest {
 /// Request limits for a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RequestLimits {
-    /// Maximum arguments per request.
+    /// Maximum number of arguments per request.
     pub args_max: usize,
     /// Maximum argument size, in bytes (`proto-max-bulk-len`).
     pub bulk_bytes_max: usize,
-    /// Whether these are the pre-AUTH limits, which errors then mention.
+    /// Whether these are the limits that apply before AUTH. If so, error messages say that the client is
+    /// unauthenticated.
     pub unauthenticated: bool,
 }
 
@@ -125,14 +127,14 @@ fn array(
 ) -> Result<DecodedRequest, ProtocolError> {
     let (count, mut at) = match length(buf, 1, ProtocolError::ArgumentCount)? {
         Length::Incomplete => return Ok(DecodedRequest::Incomplete { needed: buf.len() + 1 }),
-        // redis-server treats *-1 like *0, as no request at all.
+        // Like redis-server, treat *-1 the same as *0 and ignore the request.
         Length::Negative { next } => return Ok(DecodedRequest::Request { consumed: next }),
         Length::Is { value, next } => (value, next),
     };
     if count > bounds.args_max {
         return Err(bounds.too_many(count));
     }
-    // Do not allocate based on the claimed argument count. Cap it by the buffered bytes.
+    // Do not trust the declared argument count when allocating. Cap it based on the number of bytes buffered.
     args.reserve(count.min((buf.len() - at) / BULK_BYTES_MIN));
     for done in 0..count {
         let rest_min = (count - done) * BULK_BYTES_MIN;
@@ -163,8 +165,9 @@ fn array(
     Ok(DecodedRequest::Request { consumed: at })
 }
 
-/// The buffer length at which to retry a request of at least `least` bytes. A short request needs just one
-/// more byte, so errors surface immediately. A long one must grow by a quarter.
+/// Returns the buffer length at which to retry decoding a request of at least `least` bytes. A short request
+/// is retried after one more byte, so errors surface immediately. A long request is retried once the buffer
+/// has grown by 25%.
 fn retry_threshold(buf: &[u8], least: usize) -> usize {
     const SHORT_BYTES: usize = 16 * 1024;
     let growth = if buf.len() < SHORT_BYTES { 0 } else { buf.len() / 4 };
@@ -246,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_array_is_not_a_request() {
+    fn empty_array_is_ignored() {
         assert_eq!(decode_args(b"*0\r\n"), Ok((vec![], 4)));
         assert_eq!(decode_args(b"*-1\r\n"), Ok((vec![], 5)));
     }
@@ -288,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_nesting_at_the_second_level() {
+    fn rejects_nested_arrays() {
         assert_eq!(
             decode(&b"*1\r\n".repeat(100_000), &mut Vec::new()),
             Err(ProtocolError::ExpectedBulk(b'*'))
@@ -324,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn inline_request_is_one_line() {
+    fn inline_request_ends_at_newline() {
         let mut args = Vec::new();
         assert_eq!(decode(b"PING\r\nX", &mut args), Ok(DecodedRequest::Inline { line: 0..4, consumed: 6 }));
         assert_eq!(decode(b"PING\n", &mut args), Ok(DecodedRequest::Inline { line: 0..4, consumed: 5 }));

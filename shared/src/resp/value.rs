@@ -1,4 +1,4 @@
-//! A reply as a tree.
+//! Tree representation of a RESP reply.
 
 use std::fmt;
 
@@ -49,7 +49,7 @@ impl ServerError {
         ServerError { text: String::from_utf8_lossy(line).into() }
     }
 
-    /// Its first word: `ERR`, `MOVED`, `WRONGTYPE`.
+    /// The first word of the error, such as `ERR`, `MOVED` or `WRONGTYPE`.
     pub fn code(&self) -> &str {
         self.text.split(' ').next().unwrap_or_default()
     }
@@ -121,7 +121,7 @@ impl Value {
         }
     }
 
-    /// The error, if this is one.
+    /// Returns the error if this value is an error reply.
     pub fn as_error(&self) -> Option<&ServerError> {
         match self {
             Value::Error(error) => Some(error),
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn map_reads_the_same_in_resp2_and_resp3() {
+    fn map_access_is_consistent_across_resp2_and_resp3() {
         let three = Value::Map(vec![(text("a"), Value::Int(1)), (text("b"), Value::Null)]);
         let two = Value::Array(vec![text("a"), Value::Int(1), text("b"), Value::Null]);
         for map in [three.clone(), two.clone()] {

@@ -11,43 +11,43 @@ pub enum ModelAction {
     Write(CopyId),
     /// The primary's log is synced.
     Sync(CopyId),
-    /// A copy receives an epoch's stream up to an offset, syncs it, and acknowledges it.
+    /// A node receives an epoch's stream up to an offset, syncs it, and acknowledges it.
     Receive(CopyId, Epoch, usize),
-    /// A copy learns of a higher epoch's primary through gossip.
+    /// A node learns of a higher epoch's primary through gossip.
     Learn(CopyId, Epoch),
-    /// The primary replies *saved* for everything that is safe.
+    /// The primary confirms all safely replicated writes as *saved*.
     AnswerSaved(CopyId),
     /// The primary sends a new in-sync set to the voters.
     Propose(CopyId, Isr),
     /// A voter records this version of an epoch's in-sync set, and the primary is notified.
     Record(VoterId, Epoch, u8),
-    /// A copy bumps its epoch and requests votes.
+    /// A node bumps its epoch and requests votes.
     BecomeCandidate(CopyId),
     /// A candidate becomes a replica again.
     GiveUp(CopyId),
-    /// A voter votes for a copy in an epoch.
+    /// A voter votes for a node in an epoch.
     Vote(VoterId, CopyId, Epoch),
     /// The old primary of the shard votes too (`Fault::ShardVotesTwice`).
     SecondVote(CopyId, CopyId, Epoch),
     /// A candidate counts its votes and becomes primary.
     Win(CopyId),
-    /// A voter replies to a ping, and the primary gets its lease.
+    /// A voter replies to a ping, granting the primary a lease.
     Promise(VoterId, CopyId),
-    /// A voter's promise expires.
+    /// A lease granted by a voter expires.
     RunOut(VoterId),
     /// The primary is paused.
     Freeze(CopyId),
     /// The paused primary resumes.
     Wake(CopyId),
-    /// A copy crashes and restarts.
+    /// A node crashes and restarts.
     Crash(CopyId),
-    /// A copy crashes and restarts with an empty data directory.
+    /// A node crashes and restarts with an empty data directory.
     LoseData(CopyId),
     /// A voter crashes and restarts.
     CrashVoter(VoterId),
     /// A client sends a QUORUM read to a primary.
     AskRead(CopyId),
-    /// A copy confirms that this node is still its primary.
+    /// A replica confirms that the node handling the read is still its primary.
     ConfirmRead(CopyId),
     /// The primary replies to the read.
     AnswerRead,

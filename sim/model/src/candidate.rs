@@ -1,11 +1,11 @@
-//! Elections: a copy becomes a candidate, and then primary.
+//! Elections: a node becomes a candidate, and then primary.
 
 use crate::config::{Config, ProtocolFault};
 use crate::ids::{CopyId, VOTERS};
 use crate::messages::VoteRequest;
 use crate::state::{ModelState, epoch_index, voter_ids};
 
-/// Returns true if a copy may become a candidate. The model has no failure detection: a copy may start an
+/// Returns true if a node may become a candidate. The model has no failure detection: a node may start an
 /// election at any time. This covers every FAIL, including false positives.
 pub(crate) fn can_become_candidate(config: &Config, state: &ModelState, copy: CopyId) -> bool {
     let node = state.copy(copy);
@@ -27,8 +27,8 @@ pub(crate) fn become_candidate(config: &Config, state: &mut ModelState, copy: Co
     state.sent_mut(epoch).requests[copy.index()] = Some(request);
 }
 
-/// Reverts a candidate to a replica. Its votes in that epoch become void, because only the candidate counts
-/// them.
+/// Reverts a candidate to a replica. The votes it received in that epoch become void, because only the
+/// candidate counts them.
 pub(crate) fn give_up(state: &mut ModelState, copy: CopyId) {
     state.copy_mut(copy).is_candidate = false;
 }
@@ -47,7 +47,7 @@ pub(crate) fn can_win(config: &Config, state: &ModelState, copy: CopyId) -> bool
     votes + usize::from(second) >= VOTERS
 }
 
-/// Promotes the candidate to primary. The epoch starts with its current log.
+/// Promotes the candidate to primary. The new epoch starts from the candidate's current log.
 pub(crate) fn win(state: &mut ModelState, copy: CopyId) {
     let node = state.copy_mut(copy);
     node.step_down();
@@ -60,8 +60,8 @@ pub(crate) fn win(state: &mut ModelState, copy: CopyId) {
     sent.elected |= copy.bit();
     sent.stream = log;
     sent.inherited = log.len() as u8;
-    // Votes may be counted late. If another primary has a newer epoch by then, this one cannot serve
-    // anything.
+    // Votes may be counted late. If another primary has a newer epoch by then, the winner of this election
+    // cannot serve requests.
     if epoch == state.newest_epoch() && !log.starts_with(&state.saved) {
         state.broken.elected_without_saved = true;
     }

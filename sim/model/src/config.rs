@@ -5,31 +5,32 @@ use crate::log::Epoch;
 /// Bounds on the number of events in the model, and an optional injected fault.
 #[derive(Clone, Copy, Debug)]
 pub struct Config {
-    /// Number of copies of the shard. 2 is P1 and R1, and 3 adds R2.
+    /// Number of nodes in the shard: 2 for P1 and R1, or 3 to add R2.
     pub copies: usize,
     /// Number of client writes, at most [`crate::log::ENTRIES_MAX`].
     pub writes: u8,
-    /// Number of crashes of copies and voters. After each, the node restarts with everything that was synced.
+    /// Number of crashes of shard nodes and voters. After each crash, the node restarts with all of its
+    /// synced data.
     pub crashes: u8,
-    /// Number of copies that restart with an empty data directory but keep their `nodes.conf`.
+    /// Number of nodes that restart with an empty data directory but keep their `nodes.conf`.
     pub empties: u8,
     /// Number of times a primary is paused and resumed (SIGSTOP, SIGCONT).
     pub freezes: u8,
     /// Number of new in-sync sets that primaries propose.
     pub isr_changes: u8,
-    /// Number of elections that copies start.
+    /// Number of elections started by the shard's nodes.
     pub candidacies: u8,
     /// Highest epoch, at most [`crate::messages::EPOCHS_MAX`].
     pub epochs: u8,
     /// Whether the model includes a QUORUM read.
     pub read: bool,
-    /// Whether the model includes leases, which let a primary reply on its own.
+    /// Whether the model includes leases, which let a primary reply without contacting other nodes.
     pub lease: bool,
     /// A primary's behavior after a restart.
     pub restart: RestartPolicy,
     /// The injected fault, if any.
     pub fault: Option<ProtocolFault>,
-    /// The rule that is safely omitted, if any.
+    /// An optional rule to disable, which must not affect safety.
     pub relaxed: Option<RelaxedRule>,
 }
 
@@ -90,11 +91,11 @@ impl Config {
 /// Behavior of a primary that restarts with the log it was elected with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RestartPolicy {
-    /// It serves nothing until it is elected again, like any copy in the in-sync set.
+    /// The primary serves no requests until it is elected again, like any other node in the in-sync set.
     ElectedAgain,
-    /// It resumes immediately in its epoch with a new history, but only once, and waits for the same copies
-    /// as before. A copy with more data rejects it. Elections then use odd epochs, and the following even
-    /// epoch is the second history.
+    /// The primary resumes immediately in its epoch with a new replication history, at most once, and waits
+    /// for the same replicas as before. A replica with more data rejects the new history. Under this policy,
+    /// elections use odd epochs, and the following even epoch represents the second history.
     NewHistory,
 }
 
@@ -103,43 +104,45 @@ pub enum RestartPolicy {
 pub enum ProtocolFault {
     /// `lastVoteEpoch` is not persisted before the vote is sent, so a crash loses it.
     VoteNotPersisted,
-    /// A copy acknowledges its offset to any node that streams to it, regardless of epoch.
+    /// A replica acknowledges its offset to any node that streams to it, regardless of epoch.
     AckToOldEpoch,
     /// The primary uses a smaller in-sync set before a majority has recorded it.
     SavedBeforeShrinkIsRecorded,
-    /// A voter records in-sync sets of an epoch below its last vote.
+    /// A voter records in-sync sets from an epoch older than the one it last voted in.
     RecordsAfterVoting,
-    /// A voter grants a lease to the primary of an epoch below its last vote.
+    /// A voter grants a lease to the primary of an epoch older than the one it last voted in.
     PromisesAfterVoting,
     /// Voters do not check that the candidate is in the in-sync set that they recorded.
     CandidateOutOfIsr,
     /// A primary restarts empty and continues in its epoch. Its replicas adopt its empty log.
     EmptyPrimaryWipesReplica,
-    /// The old primary serves ONE without a lease.
+    /// The old primary serves requests at consistency level ONE without a lease.
     OldPrimaryKeepsAnswering,
     /// A primary restarts empty and continues in its epoch with a new history. Its replicas reject its log.
     EmptyPrimaryServes,
-    /// In-sync sets list nodes instead of logs, so a copy that restarted empty is still in the set.
+    /// In-sync sets list nodes instead of logs, so a node that restarted empty is still in the set.
     EmptyReplicaElected,
-    /// The primary counts acknowledgments sent before a copy restarted empty.
+    /// The primary counts acknowledgments sent before a node restarted empty.
     AckOfAnOlderLog,
     /// A primary continues in its old epoch after a restart, despite losing its unsynced log tail.
     RestartedPrimaryGoesOn,
-    /// A new in-sync set includes a copy that lacks some acknowledged writes. It is a new primary's first
-    /// set, containing all its replicas.
+    /// A new primary includes all of its replicas in its first in-sync set, even a replica that is missing
+    /// acknowledged writes.
     RecordedBeforeCaughtUp,
-    /// The primary waits for a joining copy only after a majority has recorded the new set.
+    /// The primary does not wait for a replica that is joining the in-sync set until a majority has recorded
+    /// the new set.
     EnteredButNotWaitedFor,
     /// The primary also votes on its own shard, so that shard's vote counts once for the old primary and once
     /// for the new one.
     ShardVotesTwice,
-    /// The primary replies *saved* when a majority of the copies has acknowledged, in sync or not.
+    /// The primary replies *saved* once a majority of the shard's nodes have acknowledged, whether or not
+    /// they are in sync.
     SavedByMajorityOfCopies,
     /// A QUORUM read returns a write before the entire in-sync set has acknowledged it.
     ReadShowsUnsaved,
-    /// A majority of the copies confirms QUORUM reads, in sync or not.
+    /// QUORUM reads are confirmed by any majority of the shard's nodes, whether or not they are in sync.
     ReadByMajorityOfCopies,
-    /// A primary that was frozen still trusts its old lease.
+    /// A primary keeps using its old lease after being paused.
     WakesWithItsLease,
     /// A voter votes immediately after a restart, even though it may have granted a lease.
     VoterForgetsPromise,
@@ -150,8 +153,9 @@ pub enum ProtocolFault {
 pub enum RelaxedRule {
     /// A candidate keeps acknowledging the old primary until it is promoted.
     AcksAsCandidate,
-    /// Voters do not check that the candidate knows the highest config epoch that they know.
+    /// Voters do not check that the candidate's config epoch is at least as high as their own.
     CandidateKnowsLess,
-    /// A copy with more data than a restarted primary accepts the new history and drops the extra data.
+    /// A replica that has more data than its restarted primary accepts the new history and discards the extra
+    /// data.
     HistoryMayCut,
 }

@@ -1,4 +1,4 @@
-//! Restarts, and the data that survives on a copy's disk.
+//! Restarts, and the data that survives on a node's disk.
 
 use crate::config::{Config, ProtocolFault, RestartPolicy};
 use crate::ids::{COPIES_MAX, CopyId};
@@ -10,8 +10,9 @@ pub(crate) fn can_crash(config: &Config, spent: &EventCounts) -> bool {
     spent.crashes < config.crashes
 }
 
-/// Crashes and restarts a copy. It loses all unsynced data and is no longer a primary or candidate. A
-/// restarted primary serves nothing in its old history, because it may have streamed more than it now has.
+/// Crashes and restarts a node. The node loses all unsynced data and is no longer a primary or candidate. A
+/// restarted primary must not continue its old replication history, because it may have streamed entries that
+/// it has since lost.
 pub(crate) fn crash(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.crashes += 1;
     let node = state.copy_mut(copy);
@@ -23,7 +24,7 @@ pub(crate) fn can_lose_data(config: &Config, state: &ModelState, copy: CopyId) -
     state.spent.empties < config.empties && state.copy(copy).generation == 0
 }
 
-/// Crashes a copy and restarts it with an empty data directory. Its `nodes.conf` survives; without it, the
+/// Crashes a node and restarts it with an empty data directory. Its `nodes.conf` survives; without it, the
 /// node would get a new name and belong to no shard.
 pub(crate) fn lose_data(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.empties += 1;
@@ -37,7 +38,7 @@ pub(crate) fn lose_data(config: &Config, state: &mut ModelState, copy: CopyId) {
     restart(config, state, copy, goes_on);
 }
 
-/// Restarts a copy, clearing its in-memory state. A primary resumes with its current log if
+/// Restarts a node, clearing its in-memory state. A primary resumes with its current log if
 /// [`Config::restart`] allows it, or under the fault `goes_on`.
 fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: ProtocolFault) {
     let node = state.copy_mut(copy);
@@ -60,8 +61,8 @@ fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: Proto
     }
 }
 
-/// Resumes a restarted primary with its log. `epoch` is its old epoch (a fault) or that of its new history.
-/// All connections are new, so no copy has acknowledged anything yet.
+/// Resumes a restarted primary with its log. `epoch` is either the old epoch (if a fault is injected) or the
+/// epoch of the new history. All connections are new, so no replica has acknowledged anything yet.
 fn resume_as_primary(state: &mut ModelState, copy: CopyId, epoch: Epoch) {
     let node = state.copy_mut(copy);
     node.is_primary = true;

@@ -11,19 +11,19 @@ use crate::state::{ModelState, epochs};
 pub const FAILOVER: &str = "a failover keeps a saved write";
 /// After a failover, the new primary replies *saved* too.
 pub const SAVED_AFTER_FAILOVER: &str = "the new primary acknowledges a write as saved";
-/// The in-sync set shrank, and *saved* did not wait for the copy that left.
+/// The in-sync set shrank, and a write was saved without waiting for the removed node.
 pub const SHRINK: &str = "a write is saved after a copy leaves the in-sync set";
-/// A copy left the in-sync set and rejoined with all saved writes.
+/// A node left the in-sync set and rejoined with all saved writes.
 pub const REENTRY: &str = "a copy rejoins the in-sync set";
 /// The old primary follows the new one as a replica.
 pub const REJOIN: &str = "the old primary rejoins as a replica";
 /// A restarted primary is elected again.
 pub const REELECTION: &str = "a restarted primary is elected again";
-/// The primary restarted empty, its replica was elected, and the empty copy recovered all data.
+/// The primary restarted empty, its replica was elected, and the empty node recovered all data.
 pub const EMPTY_PRIMARY: &str = "the empty primary's replica is elected";
 /// The second primary served a QUORUM read.
 pub const READ_AFTER_FAILOVER: &str = "a QUORUM read after a failover";
-/// A previously frozen primary can reply on its own again.
+/// A primary that was paused can serve requests under a lease again.
 pub const LEASE_AFTER_WAKING: &str = "a lease after waking";
 
 /// All goals, by name.

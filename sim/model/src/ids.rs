@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-/// Maximum number of copies in a model.
+/// Maximum number of nodes in the modeled shard.
 pub const COPIES_MAX: usize = 3;
 /// Number of voters, excluding the shard's own primary. They are P2 and P3.
 pub const VOTERS: usize = 2;
 
-/// A copy of the shard.
+/// Identifies a node in the shard, either the primary or a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct CopyId(pub u8);
 
@@ -15,12 +15,12 @@ pub struct CopyId(pub u8);
 pub const P1: CopyId = CopyId(0);
 
 impl CopyId {
-    /// Its index in tables.
+    /// The node's array index.
     pub fn index(self) -> usize {
         usize::from(self.0)
     }
 
-    /// Its bit in bit sets.
+    /// The node's bit in a bit set.
     pub fn bit(self) -> u8 {
         1 << self.0
     }
@@ -32,13 +32,13 @@ impl fmt::Debug for CopyId {
     }
 }
 
-/// A primary of another shard. The two are symmetric and can be swapped between steps, so a trace identifies
-/// them only by index.
+/// Identifies a voter, which is the primary of another shard. The two voters are symmetric and can be swapped
+/// between steps, so a trace identifies them only by index.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct VoterId(pub u8);
 
 impl VoterId {
-    /// Its index in tables.
+    /// The voter's array index.
     pub fn index(self) -> usize {
         usize::from(self.0)
     }

@@ -24,7 +24,7 @@ pub fn all() -> Vec<Property<Config>> {
     ]
 }
 
-/// At most one copy is elected in an epoch.
+/// At most one node is elected in an epoch.
 fn one_primary_per_epoch(_: &Config, state: &ModelState) -> bool {
     epochs().all(|epoch| state.sent(epoch).elected.count_ones() <= 1)
 }
@@ -39,8 +39,8 @@ fn epochs_never_decrease(_: &Config, state: &ModelState) -> bool {
     !state.broken.epoch_went_back
 }
 
-/// A primary elected in the highest epoch has all saved writes. While it serves, it also has every write
-/// saved since, whichever node replied.
+/// A primary elected in the highest epoch has all saved writes. As long as it is serving, it also has every
+/// write saved since its election, regardless of which node confirmed the write.
 fn primary_has_all_saved_writes(_: &Config, state: &ModelState) -> bool {
     let kept = newest_primary(state)
         .filter(|&primary| has_original_log(state, primary))
@@ -53,9 +53,9 @@ fn one_saved_write_per_position(_: &Config, state: &ModelState) -> bool {
     !state.broken.saved_twice
 }
 
-/// Two rules for the newest epoch's in-sync set. A copy that has acknowledged anything in this epoch has all
-/// saved writes, and nothing its primary did not stream. Once a majority has recorded one of this primary's
-/// sets, every copy in it has all saved writes.
+/// Checks two rules for the newest epoch's in-sync set. First, a node that has sent an acknowledgment in this
+/// epoch has all saved writes, and only entries that its primary streamed. Second, once a majority has
+/// recorded a set proposed by this primary, every node in that set has all saved writes.
 fn in_sync_logs_agree(config: &Config, state: &ModelState) -> bool {
     let Some(leader) = newest_primary(state) else { return true };
     let epoch = state.copy(leader).config_epoch;
@@ -72,10 +72,10 @@ fn in_sync_logs_agree(config: &Config, state: &ModelState) -> bool {
     )
 }
 
-/// No copy in the newest epoch's in-sync set removes a saved entry from its log.
+/// No node in the newest epoch's in-sync set removes a saved entry from its log.
 ///
-/// A copy outside the set is allowed to. If a higher epoch's primary makes it drop an entry, the next primary
-/// may have acknowledged that entry without this copy.
+/// A node outside the in-sync set may remove saved entries. If the primary of a higher epoch makes it drop an
+/// entry, the next primary may have acknowledged that entry without waiting for this node.
 fn saved_writes_are_never_truncated(_: &Config, state: &ModelState) -> bool {
     !state.broken.saved_cut
 }
@@ -95,7 +95,8 @@ fn quorum_read_is_never_stale(_: &Config, state: &ModelState) -> bool {
     !state.broken.read_missed
 }
 
-/// A primary that serves ONE has the highest epoch, so no other node has acknowledged anything newer.
+/// A primary that serves requests at consistency level ONE has the highest epoch, so no other node has
+/// acknowledged a newer write.
 fn only_newest_primary_serves_alone(config: &Config, state: &ModelState) -> bool {
     let newest = state.newest_epoch();
     config
@@ -112,8 +113,8 @@ fn newest_primary(state: &ModelState) -> Option<CopyId> {
     (node.is_primary && node.config_epoch == newest).then_some(id)
 }
 
-/// Returns true if the primary still has the data directory it was elected with. One that continues with an
-/// empty directory (a fault) is judged by its replies, not its log.
+/// Returns true if the primary still has the data directory it was elected with. If an injected fault lets it
+/// continue with an empty directory, its replies are checked instead of its log.
 fn has_original_log(state: &ModelState, primary: CopyId) -> bool {
     let node = state.copy(primary);
     let request = state.sent(node.config_epoch).requests[primary.index()];

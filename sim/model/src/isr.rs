@@ -1,10 +1,10 @@
-//! The in-sync set: the copies that must acknowledge a *saved* write, and the only ones that can be elected.
+//! The in-sync set: the nodes that must acknowledge a *saved* write, and the only ones that can be elected.
 
 use std::fmt;
 
 use crate::ids::{COPIES_MAX, CopyId};
 
-/// A set of logs, each identified by copy and data directory generation. A copy that restarts empty gets a
+/// A set of logs, each identified by node and data directory generation. A node that restarts empty gets a
 /// new generation, so it is in no previously recorded set.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Isr(u8);
@@ -15,7 +15,7 @@ impl Isr {
         self.0 == 0
     }
 
-    /// The set with one more log.
+    /// Returns the set with the given log added.
     pub fn with(self, copy: CopyId, generation: u8) -> Isr {
         Isr(self.0 | bit(copy, generation))
     }
@@ -25,7 +25,7 @@ impl Isr {
         self.0 & bit(copy, generation) != 0
     }
 
-    /// Returns true if any log of this copy is in the set.
+    /// Returns true if any log of this node is in the set.
     pub fn contains_copy(self, copy: CopyId) -> bool {
         self.contains(copy, 0) || self.contains(copy, 1)
     }
@@ -35,7 +35,7 @@ impl Isr {
         Isr(self.0 | other.0)
     }
 
-    /// The logs in the set: copy and generation.
+    /// The logs in the set: node and generation.
     pub fn logs(self) -> impl Iterator<Item = (CopyId, u8)> {
         let all = (0..COPIES_MAX as u8).flat_map(|copy| [(CopyId(copy), 0), (CopyId(copy), 1)]);
         all.filter(move |&(copy, generation)| self.contains(copy, generation))

@@ -1,8 +1,9 @@
-//! Leases without clocks. A primary with a lease can reply on its own for a while.
+//! Leases, modeled without clocks. While a primary holds a lease, it can reply without contacting other
+//! nodes.
 //!
-//! A voter that replies to a ping promises not to vote against the primary for some time. The primary relies
-//! on this for a shorter period, measured from its ping, so it stops before the promise expires. Only a
-//! paused primary, which cannot check its clock, relies on it for longer.
+//! By replying to a ping, a voter grants a lease: it will not vote to replace the primary for a certain time.
+//! The primary uses the lease for a shorter period, measured from when it sent the ping, so it stops before
+//! the lease expires. Only a paused primary, which cannot check its clock, relies on the lease for longer.
 
 use crate::config::{Config, ProtocolFault};
 use crate::ids::{CopyId, VoterId};
@@ -17,8 +18,8 @@ pub(crate) fn can_promise(config: &Config, state: &ModelState, voter: VoterId, p
         && node.config_epoch >= v.min_accepted_epoch(config, ProtocolFault::PromisesAfterVoting)
 }
 
-/// A voter's reply to the primary's ping arrives in time. (A late reply grants no lease. The promise alone
-/// only makes the voter more conservative.)
+/// A voter's reply to the primary's ping arrives in time. (A late reply grants no lease, and only makes the
+/// voter withhold its vote for a while.)
 pub(crate) fn promise(state: &mut ModelState, voter: VoterId, primary: CopyId) {
     let epoch = state.copy(primary).config_epoch;
     let v = state.voter_mut(voter);
@@ -27,7 +28,8 @@ pub(crate) fn promise(state: &mut ModelState, voter: VoterId, primary: CopyId) {
     v.believed = epoch;
 }
 
-/// Expires the promise. The primary has already stopped relying on it, unless it is frozen.
+/// Expires a lease granted by a voter. The primary has already stopped relying on the lease, unless the
+/// primary is paused.
 pub(crate) fn expire(state: &mut ModelState, voter: VoterId) {
     let epoch = state.voter(voter).promised;
     let stopped = epoch != 0 && state.sent(epoch).primary.is_some_and(|primary| state.copy(primary).frozen);
@@ -58,15 +60,15 @@ pub(crate) fn wake(config: &Config, state: &mut ModelState, primary: CopyId) {
     }
 }
 
-/// Returns true if a primary can serve ONE from its own disk and memory. This requires promises from a
-/// majority, including itself.
+/// Returns true if a primary can serve requests at consistency level ONE from its own disk and memory. This
+/// requires a lease from a majority, including the primary itself.
 pub(crate) fn can_serve_alone(config: &Config, state: &ModelState, primary: CopyId) -> bool {
     let node = state.copy(primary);
     let leased = state.voters.iter().any(|voter| voter.believed == node.config_epoch);
     node.is_serving() && (leased || config.has_fault(ProtocolFault::OldPrimaryKeepsAnswering))
 }
 
-/// Makes an epoch's primary stop relying on promises.
+/// Drops the lease held by the primary of an epoch.
 pub(crate) fn drop_lease(state: &mut ModelState, epoch: Epoch) {
     for voter in state.voters.iter_mut().filter(|voter| voter.believed == epoch) {
         voter.believed = 0;

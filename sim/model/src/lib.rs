@@ -1,7 +1,7 @@
 //! A model of replication and failover in one shard, and of elections across three. The checker explores
 //! every interleaving.
 //!
-//! The shard has the copies P1 (the first primary), R1, and in some checks R2. The primaries of two other
+//! The shard has the nodes P1 (the first primary), R1, and in some checks R2. The primaries of two other
 //! shards vote. A [`Config`] bounds the number of steps. The [`invariants`] must hold after each step.
 //! `sim/README.md` explains the rules and their rationale.
 //!

@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 /// A cluster epoch: `currentEpoch`, `configEpoch` or `lastVoteEpoch`. 0 means none.
 pub type Epoch = u8;
 
-/// Maximum entries per log. Also limits the number of client writes.
+/// Maximum number of entries per log. Also limits the number of client writes.
 pub const ENTRIES_MAX: usize = 3;
 
 /// One write in a log.
@@ -13,12 +13,12 @@ pub const ENTRIES_MAX: usize = 3;
 pub struct LogEntry {
     /// Config epoch of the primary that accepted the write.
     pub epoch: Epoch,
-    /// The client write's number. Invisible to an engine, which considers entries equal if their position and
-    /// epoch match.
+    /// The sequence number of the client write. A real implementation has no access to it, and considers
+    /// entries equal if their position and epoch match.
     pub write: u8,
 }
 
-/// The log of a copy. Its length is the replication offset.
+/// The log of a node. Its length is the replication offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Log {
     entries: [LogEntry; ENTRIES_MAX],
@@ -68,12 +68,13 @@ impl Log {
         self
     }
 
-    /// Length of the common prefix of two logs. Like an engine, it compares only epochs and positions.
+    /// Length of the common prefix of two logs. As in a real implementation, only epochs and positions are
+    /// compared.
     pub fn common_prefix_len(&self, other: &Log) -> usize {
         self.entries().iter().zip(other.entries()).take_while(|(a, b)| a.epoch == b.epoch).count()
     }
 
-    /// Returns true if the other log is a prefix of this one. It compares the writes too.
+    /// Returns true if the other log is a prefix of this one. The write numbers are compared too.
     pub fn starts_with(&self, other: &Log) -> bool {
         self.entries().starts_with(other.entries())
     }

@@ -10,15 +10,15 @@ use crate::log::{Epoch, Log};
 
 /// Maximum number of epochs in a model.
 pub const EPOCHS_MAX: usize = 5;
-/// Maximum in-sync sets per epoch, including the first.
+/// Maximum number of in-sync sets per epoch, including the first.
 pub const SETS_MAX: usize = 4;
 
 /// A candidate's request for votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VoteRequest {
-    /// The highest config epoch that the candidate knew.
+    /// The highest config epoch known to the candidate.
     pub config_epoch: Epoch,
-    /// The generation of its log.
+    /// The generation of the candidate's log.
     pub generation: u8,
 }
 
@@ -27,10 +27,10 @@ pub struct VoteRequest {
 pub struct EpochMessages {
     /// The candidates' requests for votes.
     pub requests: [Option<VoteRequest>; COPIES_MAX],
-    /// Votes by a primary of the same shard, one bit for each copy. They exist only with
+    /// Votes by a primary of the same shard, one bit for each node. They exist only with
     /// `Fault::ShardVotesTwice`.
     pub second_votes: u8,
-    /// The copies that were elected, one bit each.
+    /// The nodes that were elected, one bit each.
     pub elected: u8,
     /// The primary that streams in this epoch.
     pub primary: Option<CopyId>,
@@ -38,13 +38,13 @@ pub struct EpochMessages {
     pub stream: Log,
     /// Length of the primary's log when it was elected.
     pub inherited: u8,
-    /// The highest offset acknowledged as synced, per copy and log generation.
+    /// The highest offset acknowledged as synced, per node and log generation.
     pub acks: [[u8; 2]; COPIES_MAX],
     /// The proposed in-sync sets, by version. Only the first epoch has a version 0.
     pub sets: [Isr; SETS_MAX],
 }
 
-/// Most epochs have no messages in most states. For speed, the fields of such an epoch are not hashed.
+/// In most states, most epochs have no messages. For speed, the fields of an empty epoch are not hashed.
 impl Hash for EpochMessages {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         let silent = *self == EpochMessages::default();
@@ -63,12 +63,12 @@ impl EpochMessages {
         self.sets.iter().rposition(|set| !set.is_empty()).unwrap_or(0)
     }
 
-    /// The highest offset that a copy acknowledged in this epoch, with any of its logs.
+    /// The highest offset that a node acknowledged in this epoch, with any of its logs.
     pub fn acked(&self, copy: CopyId) -> usize {
         usize::from(self.acks[copy.index()].into_iter().max().unwrap_or(0))
     }
 
-    /// The highest offset that a copy acknowledged with this log.
+    /// The highest offset that a node acknowledged with this log.
     pub fn acked_with(&self, copy: CopyId, generation: u8) -> usize {
         usize::from(self.acks[copy.index()][usize::from(generation)])
     }

@@ -35,8 +35,8 @@ pub(crate) fn sync(state: &mut ModelState, primary: CopyId) {
 /// The in-sync sets that a primary may propose now.
 ///
 /// Only one proposal can be pending: a majority must record it before the next. A set contains the primary,
-/// plus copies that have acknowledged, in this epoch, every write that the primary inherited or confirmed to
-/// a client.
+/// plus nodes that have acknowledged, in this epoch, every write that the primary inherited or confirmed to a
+/// client.
 pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) -> Vec<Isr> {
     let node = state.copy(primary);
     if !node.is_serving() || state.spent.isr_changes >= config.isr_changes {
@@ -59,7 +59,8 @@ pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) ->
     sets
 }
 
-/// Sends an in-sync set to the voters. From now on, the primary waits for its copies.
+/// Sends an in-sync set to the voters. From now on, the primary waits for acknowledgments from the nodes in
+/// that set.
 pub(crate) fn propose(state: &mut ModelState, primary: CopyId, set: Isr) {
     state.spent.isr_changes += 1;
     let sent = state.sent_mut(state.copy(primary).config_epoch);
@@ -73,7 +74,7 @@ pub(crate) fn committed(config: &Config, state: &ModelState, epoch: Epoch) -> Is
     if recorded.is_empty() { first_set(config, state, epoch) } else { recorded }
 }
 
-/// The copies whose acknowledgment an epoch's primary needs, with their offsets: every copy that could be
+/// The nodes whose acknowledgment an epoch's primary needs, with their offsets: every node that could be
 /// elected under a set that voters may have recorded.
 ///
 /// These are the members of the committed and pending sets. Only acknowledgments for the log listed in the
@@ -99,12 +100,12 @@ pub(crate) fn required_acks(
     logs.map(|(copy, generation)| (copy, acked(copy, generation))).collect()
 }
 
-/// The copies that a new primary waits for until a majority records its own set. Each vote carries the
-/// voter's recorded in-sync set, and this is their union.
+/// The nodes that a new primary waits for until a majority has recorded the primary's own in-sync set. Each
+/// vote carries the voter's recorded set, and the result is the union of those sets.
 ///
-/// Any other copy could only be elected under older sets. It would need one of the same voters, who no longer
-/// record anything for older epochs. A new history inherits all of its epoch's sets, which are on the
-/// primary's own disk, including the first.
+/// Any other node could only be elected based on an older set. That would require a vote from one of the same
+/// voters, which no longer record sets for older epochs. A new history inherits all sets of its epoch,
+/// including the first, because they are stored on the primary's own disk.
 fn first_set(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
     let voted = config.voted_epoch(epoch);
     if voted != epoch {
@@ -116,7 +117,7 @@ fn first_set(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
 }
 
 /// The log length that the primary can report as saved: synced locally and acknowledged as synced by every
-/// required copy.
+/// required node.
 pub(crate) fn safe_offset(config: &Config, state: &ModelState, primary: CopyId) -> usize {
     let node = state.copy(primary);
     if config.has_fault(ProtocolFault::SavedByMajorityOfCopies) {

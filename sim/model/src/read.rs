@@ -15,7 +15,7 @@ pub(crate) fn request(state: &mut ModelState, primary: CopyId) {
         Some(QuorumRead { copy: primary, epoch, must_show: state.saved, confirmed: 0, answered: false });
 }
 
-/// Returns true if a copy can confirm that the node handling the read is still its primary.
+/// Returns true if a replica can confirm that the node handling the read is still its primary.
 pub(crate) fn can_confirm(state: &ModelState, copy: CopyId) -> bool {
     let node = state.copy(copy);
     state.read.is_some_and(|read| {
@@ -34,7 +34,7 @@ pub(crate) fn confirm(state: &mut ModelState, copy: CopyId) {
     }
 }
 
-/// Returns true if the read can be served. Every copy required for *saved* must have confirmed since the read
+/// Returns true if the read can be served. Every node required for *saved* must have confirmed since the read
 /// began, and must have everything the primary inherited.
 pub(crate) fn can_reply(config: &Config, state: &ModelState) -> bool {
     let Some(read) = state.read else { return false };
@@ -50,8 +50,8 @@ pub(crate) fn can_reply(config: &Config, state: &ModelState) -> bool {
         && safe_offset(config, state, read.copy) >= usize::from(node.floor)
 }
 
-/// Replies with everything that is safe. A value that a client has seen must not be lost, so it counts as
-/// saved from now on.
+/// Replies with all safely replicated writes. A value that was returned to a client must not be lost, so it
+/// counts as saved from now on.
 pub(crate) fn reply(config: &Config, state: &mut ModelState) {
     let Some(read) = &mut state.read else { return };
     read.answered = true;

@@ -6,7 +6,7 @@ use crate::log::{Epoch, Log};
 use crate::primary::committed;
 use crate::state::ModelState;
 
-/// Returns true if a copy accepts an epoch's primary. The epoch must be at least the copy's known config
+/// Returns true if a node accepts an epoch's primary. The epoch must be at least the node's known config
 /// epoch and, for a candidate, its election epoch.
 fn accepts_primary(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
     let node = state.copy(copy);
@@ -14,12 +14,12 @@ fn accepts_primary(config: &Config, state: &ModelState, copy: CopyId, epoch: Epo
     epoch >= node.config_epoch && (!is_candidate_above || config.is_relaxed(RelaxedRule::AcksAsCandidate))
 }
 
-/// Returns true if messages of this epoch can reach the copy.
+/// Returns true if messages of this epoch can reach the node.
 fn is_reachable(state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
     !state.copy(copy).frozen && state.sent(epoch).primary.is_some_and(|primary| primary != copy)
 }
 
-/// Returns true if a copy can learn of a higher epoch's primary through gossip. Its log does not change.
+/// Returns true if a node can learn of a higher epoch's primary through gossip. Its log does not change.
 pub(crate) fn can_learn(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
     is_reachable(state, copy, epoch)
         && epoch > state.copy(copy).config_epoch
@@ -33,7 +33,7 @@ pub(crate) fn learn(state: &mut ModelState, copy: CopyId, epoch: Epoch) {
     node.current_epoch = node.current_epoch.max(epoch);
 }
 
-/// The offsets up to which a copy can currently receive an epoch's stream.
+/// The offsets up to which a node can currently receive an epoch's stream.
 pub(crate) fn receivable_offsets(
     config: &Config,
     state: &ModelState,
@@ -51,11 +51,11 @@ pub(crate) fn receivable_offsets(
 
 /// Receives an epoch's stream up to an offset, syncs the new part, and acknowledges it.
 ///
-/// The copy truncates its log to the common prefix. It can only truncate entries from lower epochs, because
+/// The node truncates its log to the common prefix. It can only truncate entries from lower epochs, because
 /// only a higher epoch's primary may drop them.
 pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epoch: Epoch, offset: usize) {
     if !accepts_primary(config, state, copy, epoch) {
-        // `ProtocolFault::AckToOldEpoch`: the copy acknowledges only its offset, like `REPLCONF ACK`.
+        // `ProtocolFault::AckToOldEpoch`: the node acknowledges only its offset, like `REPLCONF ACK`.
         acknowledge(state, copy, epoch, state.copy(copy).log.len());
         return;
     }
@@ -71,11 +71,11 @@ pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epo
     let log = if rest.iter().all(|entry| entry.epoch < may_cut) || wiped {
         streamed
     } else if shared == streamed.len() && rest.iter().all(|entry| entry.epoch == epoch) {
-        // This packet is stale. The copy is already past it.
+        // This packet is stale, because the replica's log is already further ahead.
         own
     } else {
-        // The epoch has two histories, and this copy has entries that the other lacks. It rejects the stream
-        // without dropping or acknowledging anything.
+        // The epoch has two histories, and this replica has entries that are missing from the incoming one.
+        // The replica rejects the stream without dropping or acknowledging anything.
         return;
     };
     record_truncation(config, state, copy, &own, &log);
@@ -95,7 +95,7 @@ fn acknowledge(state: &mut ModelState, copy: CopyId, epoch: Epoch, offset: usize
     *ack = (*ack).max(offset as u8);
 }
 
-/// Records a violation if a copy in the newest in-sync set lost a saved entry from its log.
+/// Records a violation if a node in the newest in-sync set lost a saved entry from its log.
 fn record_truncation(config: &Config, state: &mut ModelState, copy: CopyId, old: &Log, new: &Log) {
     if !committed(config, state, state.newest_epoch()).contains(copy, state.copy(copy).generation) {
         return;

@@ -1,4 +1,4 @@
-//! Model state: disks, memory, messages, and what clients know.
+//! Model state: disks, memory, messages, and the replies that clients have received.
 
 use crate::config::Config;
 use crate::ids::{COPIES_MAX, CopyId, P1, VOTERS, VoterId};
@@ -9,13 +9,14 @@ use crate::messages::{EPOCHS_MAX, EpochMessages};
 /// One state of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ModelState {
-    /// The copies P1, R1 and R2.
+    /// The nodes P1, R1 and R2.
     pub copies: [CopyState; COPIES_MAX],
     /// The voters P2 and P3, sorted by value. They are symmetric, so this halves the state space.
     pub voters: [Voter; VOTERS],
     /// The messages of each epoch, from epoch 1 on.
     pub epochs: [EpochMessages; EPOCHS_MAX],
-    /// The log that clients know is saved. A client notified of an entry also relies on everything before it.
+    /// The log entries that have been reported to clients as saved. Reporting an entry implies that all
+    /// earlier entries are saved too.
     pub saved: Log,
     /// The QUORUM read, if there was one.
     pub read: Option<QuorumRead>,
@@ -25,7 +26,7 @@ pub struct ModelState {
     pub broken: Violations,
 }
 
-/// One copy of the shard.
+/// The state of one node in the shard.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CopyState {
     /// The log, on disk and in memory.
@@ -33,20 +34,22 @@ pub struct CopyState {
     /// Length of the synced log prefix. A replica receives and syncs in one step. It never acknowledges
     /// unsynced data, so that data counts as not received.
     pub synced: u8,
-    /// Data directory number, on disk. Each new directory gets a new one. In an engine, this is a random id.
+    /// Generation number of the data directory, stored on disk. Each new directory has a new number. A real
+    /// implementation uses a random id.
     pub generation: u8,
     /// `currentEpoch`, on disk.
     pub current_epoch: Epoch,
-    /// `configEpoch`, on disk: the highest epoch whose primary the copy knows.
+    /// `configEpoch`, stored on disk: the epoch of the newest primary known to this node.
     pub config_epoch: Epoch,
     /// True for a candidate in `current_epoch`. In memory only.
     pub is_candidate: bool,
     /// True for the primary of `config_epoch`. In memory only.
     pub is_primary: bool,
-    /// The offset that a copy must reach before the primary can add it to an in-sync set. Covers all writes
+    /// The offset that a node must reach before the primary can add it to an in-sync set. Covers all writes
     /// inherited or confirmed to clients. In memory only.
     pub floor: u8,
-    /// True if the process is stopped (SIGSTOP). It does nothing, and all messages wait.
+    /// True if the process is stopped (SIGSTOP). A stopped node takes no steps, and its incoming messages are
+    /// delayed.
     pub frozen: bool,
 }
 
@@ -55,29 +58,29 @@ pub struct CopyState {
 pub struct Voter {
     /// `lastVoteEpoch` of this shard.
     pub last_vote: Epoch,
-    /// The highest config epoch it has seen for the shard.
+    /// The shard's highest config epoch known to this voter.
     pub config_epoch: Epoch,
-    /// Its votes in each epoch, one bit for each copy.
+    /// The votes cast in each epoch, with one bit per candidate.
     pub votes: [u8; EPOCHS_MAX],
-    /// Version of the newest in-sync set that it has recorded, for each epoch.
+    /// For each epoch, the version of the newest in-sync set that this voter has recorded.
     pub recorded: [u8; EPOCHS_MAX],
-    /// The epoch of the primary that this voter has promised not to vote against. 0 means none.
+    /// The epoch of the primary to which this voter has granted a lease, or 0 if there is none.
     pub promised: Epoch,
-    /// The epoch whose primary relies on this voter's promise. Stored here rather than in the primary because
-    /// voters get reordered.
+    /// The epoch of the primary that relies on this voter's lease. Stored here rather than in the primary's
+    /// state because voters are reordered.
     pub believed: Epoch,
 }
 
 /// A QUORUM read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct QuorumRead {
-    /// The copy that received the read.
+    /// The node that received the read.
     pub copy: CopyId,
-    /// The epoch in which this copy was primary.
+    /// The epoch in which this node was primary.
     pub epoch: Epoch,
     /// Everything that was saved when the client sent the read.
     pub must_show: Log,
-    /// The copies that have since confirmed their primary, one bit each.
+    /// The nodes that have since confirmed their primary, one bit each.
     pub confirmed: u8,
     /// True if the client has its reply.
     pub answered: bool,
@@ -107,16 +110,16 @@ pub struct Violations {
     pub epoch_went_back: bool,
     /// Two different writes at one position were reported as *saved*.
     pub saved_twice: bool,
-    /// A copy in the in-sync set removed a saved entry from its log.
+    /// A node in the in-sync set removed a saved entry from its log.
     pub saved_cut: bool,
-    /// A copy was elected in the highest epoch while missing saved writes.
+    /// A node was elected in the highest epoch while missing saved writes.
     pub elected_without_saved: bool,
     /// A QUORUM read missed a write that was saved before the read began.
     pub read_missed: bool,
 }
 
 impl ModelState {
-    /// The initial state: P1 is primary in epoch 1, all other copies are in sync, and there are no writes.
+    /// The initial state: P1 is primary in epoch 1, all other nodes are in sync, and there are no writes.
     pub fn initial(config: &Config) -> ModelState {
         let follower = CopyState { current_epoch: 1, config_epoch: 1, ..CopyState::default() };
         let mut epochs = [EpochMessages::default(); EPOCHS_MAX];
@@ -136,17 +139,17 @@ impl ModelState {
         }
     }
 
-    /// A copy.
+    /// Returns the state of a node in the shard.
     pub fn copy(&self, id: CopyId) -> &CopyState {
         &self.copies[id.index()]
     }
 
-    /// Mutable access to a copy.
+    /// Returns a mutable reference to the state of a node in the shard.
     pub fn copy_mut(&mut self, id: CopyId) -> &mut CopyState {
         &mut self.copies[id.index()]
     }
 
-    /// A voter.
+    /// Returns the state of a voter.
     pub fn voter(&self, id: VoterId) -> &Voter {
         &self.voters[id.index()]
     }
@@ -171,13 +174,13 @@ impl ModelState {
         epochs().rev().find(|&epoch| self.sent(epoch).elected != 0).unwrap_or(0)
     }
 
-    /// Version of an epoch's newest majority-recorded in-sync set. The primary counts itself, so one voter is
-    /// enough.
+    /// Version of the newest in-sync set that a majority has recorded in an epoch. The primary counts toward
+    /// the majority, so one voter is enough.
     pub fn recorded_version(&self, epoch: Epoch) -> usize {
         self.voters.iter().map(|voter| usize::from(voter.recorded[epoch_index(epoch)])).max().unwrap_or(0)
     }
 
-    /// Records that clients know these entries are saved.
+    /// Records that these entries have been reported to clients as saved.
     pub fn report_saved(&mut self, told: Log) {
         if told.starts_with(&self.saved) {
             self.saved = told;
@@ -188,7 +191,7 @@ impl ModelState {
 }
 
 impl CopyState {
-    /// Demotes a copy to a plain replica. Its log now counts as synced: it is being flushed, and a crash
+    /// Demotes a node to a plain replica. Its log now counts as synced: it is being flushed, and a crash
     /// before that is equivalent to a crash before this step.
     pub fn step_down(&mut self) {
         self.is_primary = false;
@@ -204,7 +207,7 @@ impl CopyState {
 }
 
 impl Config {
-    /// The copies in this check.
+    /// The ids of the shard's nodes in this configuration.
     pub fn copy_ids(&self) -> impl Iterator<Item = CopyId> + use<> {
         (0..self.copies as u8).map(CopyId)
     }
@@ -220,7 +223,7 @@ pub fn epochs() -> impl DoubleEndedIterator<Item = Epoch> {
     1..=EPOCHS_MAX as Epoch
 }
 
-/// Index of an epoch in tables.
+/// The array index of an epoch.
 pub(crate) fn epoch_index(epoch: Epoch) -> usize {
     usize::from(epoch) - 1
 }

@@ -8,8 +8,8 @@ use crate::state::{ModelState, Voter, epoch_index};
 
 /// The versions of an epoch's in-sync set that a voter may record now.
 ///
-/// It records nothing for an epoch below its last vote in this shard. The candidate that got this vote relies
-/// on the set that was recorded then.
+/// A voter does not record sets for epochs older than its last vote in this shard, because the candidate it
+/// voted for relies on the set recorded at the time of the vote.
 pub(crate) fn recordable_versions(
     config: &Config,
     state: &ModelState,
@@ -24,8 +24,8 @@ pub(crate) fn recordable_versions(
 }
 
 impl Voter {
-    /// The lowest epoch for which the voter still grants anything: that of its last vote, or of a newer known
-    /// primary. Under the fault `forgets_vote`, its last vote is ignored.
+    /// The lowest epoch for which the voter still accepts requests: the epoch of its last vote, or of the
+    /// newest known primary if that is higher. With the `forgets_vote` fault, the last vote is ignored.
     pub(crate) fn min_accepted_epoch(&self, config: &Config, forgets_vote: ProtocolFault) -> Epoch {
         if config.has_fault(forgets_vote) { self.config_epoch } else { self.last_vote.max(self.config_epoch) }
     }
@@ -45,7 +45,7 @@ pub(crate) fn record(state: &mut ModelState, voter: VoterId, epoch: Epoch, versi
 /// - an epoch that does not exceed both its last vote and its known config epoch
 /// - a candidate whose config epoch is older than the voter's
 /// - a candidate outside the voter's last recorded in-sync set
-/// - any other candidate while it has promised a lease to a primary
+/// - any other candidate while a lease it granted to a primary is active
 pub(crate) fn can_vote(
     config: &Config,
     state: &ModelState,
@@ -69,8 +69,8 @@ pub(crate) fn vote(state: &mut ModelState, voter: VoterId, copy: CopyId, epoch: 
     v.votes[epoch_index(epoch)] |= copy.bit();
 }
 
-/// Crashes and restarts a voter. All its state is on disk except the promised lease, so it waits one lease
-/// period before voting again. This is equivalent to remembering the promise.
+/// Crashes and restarts a voter. All of its state is on disk except the lease it granted, so it waits one
+/// lease period before voting again. This is equivalent to persisting the lease.
 pub(crate) fn crash(config: &Config, state: &mut ModelState, voter: VoterId) {
     let v = state.voter_mut(voter);
     if config.has_fault(ProtocolFault::VoteNotPersisted) {

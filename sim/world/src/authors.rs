@@ -13,9 +13,10 @@ const TAKEN_AFTER: Duration = Duration::from_millis(100);
 pub(crate) struct Author {
     /// Time at which each word was typed.
     typed: Vec<Duration>,
-    /// Number of leading words in the journal. They must not be lost, because the machine's disk is healthy.
+    /// Number of words, counted from the first, that are in the journal. They must not be lost, because the
+    /// machine's disk is healthy.
     pub(crate) kept: usize,
-    /// Number of leading words that the app reported as saved.
+    /// Number of words, counted from the first, that the app reported as saved.
     pub(crate) saved: usize,
 }
 
@@ -25,7 +26,7 @@ impl Author {
         self.typed.len()
     }
 
-    /// Number of leading words that the session had definitely accepted by this time.
+    /// Number of words, counted from the first, that the session had definitely accepted by this time.
     fn accepted_by(&self, at: Duration) -> usize {
         self.typed.partition_point(|typed| *typed + TAKEN_AFTER <= at)
     }

@@ -35,7 +35,7 @@ pub(crate) async fn query_text(host: &str, words: &[&str]) -> Option<String> {
     query(host, words).await?.as_str().map(str::to_owned)
 }
 
-/// Forms the cluster, and waits until every node sees all of it.
+/// Forms the cluster, and waits until every node has discovered all the other nodes.
 ///
 /// # Errors
 /// Fails if a node rejects a command.
@@ -68,7 +68,7 @@ pub(crate) async fn form_cluster(world: &Rc<World>) -> Result<(), String> {
     Ok(())
 }
 
-/// How long clients write more often to slots scheduled to migrate.
+/// Duration of the increased write rate on slots that are scheduled to migrate.
 const HURRY: Duration = Duration::from_millis(500);
 
 /// Sends a plan's admin commands. Nodes may reject them.
@@ -91,7 +91,7 @@ pub(crate) async fn run_admin_command(world: &Rc<World>, order: &SimFault) {
             }
         }
         SimFault::MoveByHand { key, to } => {
-            // This takes some time, and other commands do not wait for it.
+            // This command is slow, so run it in the background without blocking other commands.
             spawn_local(reshard::begin(Rc::clone(world), *key, *to));
         }
         _ => {}
@@ -128,7 +128,7 @@ async fn wait_until(names: &[String], so: impl Fn(&str, &str) -> bool) {
     }
 }
 
-/// Returns true if a node sees a healthy cluster. A replica must also be in sync.
+/// Returns true if a node reports the cluster as healthy. A replica must also be in sync.
 fn is_settled(cluster: &str, replication: &str) -> bool {
     let in_sync = replication.contains("role:master")
         || replication.contains("master_link_status:up") && replication.contains("master_sync_in_progress:0");
@@ -138,7 +138,7 @@ fn is_settled(cluster: &str, replication: &str) -> bool {
         && in_sync
 }
 
-/// Waits until the cluster has recovered after all repairs and replicas match their primaries.
+/// Waits until the cluster has recovered from all faults and every replica matches its primary.
 ///
 /// # Errors
 /// Fails if the cluster does not recover in time. The error includes every node's status.
@@ -183,7 +183,7 @@ async fn no_failures_reported(names: &[String]) -> bool {
     true
 }
 
-/// Returns true if every primary's replicas are in sync and at its offset.
+/// Returns true if every replica is in sync and has reached its primary's offset.
 async fn replicas_caught_up(names: &[String]) -> bool {
     let mut replicas = 0;
     for name in names {

@@ -9,7 +9,7 @@ use turmoil::Sim;
 use crate::network::{self, Network};
 use crate::plan::{ScheduledFault, SimFault};
 use crate::trace;
-use crate::world::{Computer, NODES, World};
+use crate::world::{DesktopHost, NODES, World};
 
 /// Maximum fault-free message latency, in milliseconds.
 pub(crate) const LATENCY_MS_MAX: u64 = 4;
@@ -178,7 +178,7 @@ impl Faults {
 }
 
 /// Kills the process on a computer and restarts it at the given time.
-fn stop(sim: &mut Sim<'_>, computer: &Computer, down_until: Duration) {
+fn stop(sim: &mut Sim<'_>, computer: &DesktopHost, down_until: Duration) {
     computer.host.mark_killed();
     computer.down_until.set(down_until);
     sim.bounce(computer.name.as_str());

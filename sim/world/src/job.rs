@@ -1,5 +1,6 @@
 //! A script that writes five keys atomically, using several command families. The first key is a stream that
-//! records which runs took effect. If the others disagree with it, a run was torn.
+//! records which runs took effect. If the other keys are inconsistent with the stream, a run was only
+//! partially applied.
 
 use std::time::Duration;
 
@@ -39,7 +40,7 @@ pub(crate) fn request(stream: &str, write: &str) -> Vec<String> {
     first.into_iter().chain(companions(stream)).chain([write.to_owned()]).collect()
 }
 
-/// Checks that a node has all effects of these writes, and no others.
+/// Checks that a node's data reflects exactly these writes.
 ///
 /// # Errors
 /// Reports the first inconsistent key.

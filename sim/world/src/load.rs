@@ -15,7 +15,7 @@ use crate::{job, trace};
 
 /// Number of clients with their own machine.
 pub(crate) const CLIENTS: u64 = 4;
-/// Number of additional clients that share a machine and check very late.
+/// Number of additional clients that share a machine and send `WAITAOF` only after a long delay.
 pub(crate) const LATE_CLIENTS: u64 = 24;
 /// The client that uses a database other than 0.
 const SELECTS: u64 = 2;
@@ -24,13 +24,14 @@ const KEYS: [KeyKind; 6] =
     [KeyKind::Register, KeyKind::Counter, KeyKind::Stream, KeyKind::Register, KeyKind::Job, KeyKind::Stream];
 /// Maximum pause between a client's bursts, in milliseconds.
 const PAUSE_MS_MAX: u64 = 60;
-/// Maximum pause while its slots are migrating, when a few milliseconds matter.
+/// Maximum pause between bursts while the client's slots are migrating, when a few milliseconds matter.
 const HURRY_MS_MAX: u64 = 3;
-/// One in this many bursts is followed by a late `WAITAOF`.
+/// One in this many bursts is followed by a delayed `WAITAOF`.
 const LATE_OF: u64 = 3;
-/// Maximum delay of a late `WAITAOF`, in milliseconds.
+/// Maximum delay before a delayed `WAITAOF` is sent, in milliseconds.
 const LATE_MS_MAX: u64 = 5_000;
-/// Delay for the always-late clients, in milliseconds. Long enough for a failover and a failback.
+/// Delay range for the clients that always delay `WAITAOF`, in milliseconds. Long enough for a failover and a
+/// failback.
 const VERY_LATE_MS: Range<u64> = 3_000..6_000;
 /// Server-side timeout for a write to be saved, in milliseconds.
 const SAVED_MS: &str = "1000";

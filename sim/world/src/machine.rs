@@ -140,7 +140,7 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
         sleep(LOOK).await;
         compared.observe(world, &machine.name, node);
         if machine.host.disk() != Disk::Healthy {
-            // The node failed to persist its state, so it has not sent it to any other node.
+            // The node failed to persist its state, so that state was never sent to another node.
             continue;
         }
         if let Some(bus) = &node.bus {
@@ -188,7 +188,7 @@ fn report_usage(machine: &NodeMachine, node: &Node, bus: &Bus) {
     }
 }
 
-/// Dumps a node's log for each range that has it from the beginning.
+/// Dumps a node's log for each slot range whose log is complete from the beginning.
 fn dump_log(node: &Node) -> Result<LogDump, Box<dyn std::error::Error>> {
     let Some(store) = node.log.store() else { return Ok(vec![None; RANGES]) };
     let ends = store.written_ends();

@@ -17,11 +17,11 @@
 //! - [`machine`]: a node on a simulated machine, and its checks. [`world`]: a run's shared state.
 //! - [`bootstrap`]: forms a six-node cluster and waits for it to recover.
 //! - [`link`]: a client connection. [`router`]: request routing. [`reshard`]: migrates a slot key by key.
-//! - [`load`]: the clients. [`oracle`]: what they know about each write.
-//! - [`job`]: their Lua script. [`globals`]: a client that adds users and functions.
+//! - [`load`]: the clients. [`oracle`]: the known outcome of each write.
+//! - [`job`]: the clients' Lua script. [`globals`]: a client that adds users and functions.
 //! - [`service`]: the document service. [`desktop`]: a desktop user. [`authors`]: the words that users type.
 //!   [`script`]: a script that edits their text with `SET`.
-//! - [`spreadsheet`]: users editing a table, and the intent check.
+//! - [`spreadsheet`]: users editing a table, and a check that the result is what they intended.
 //! - [`invariants`]: rules that must hold, each in its own file.
 //! - [`trace`]: a run's event trace. [`determinism`]: compares two runs of one seed.
 

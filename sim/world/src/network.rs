@@ -9,7 +9,7 @@ use crate::world::NODES;
 /// A directed link between two machines, by index.
 pub(crate) type DirectedLink = (usize, usize);
 
-/// The blocked links, and the partitions that block each.
+/// The blocked links, each with the partitions that block it.
 #[derive(Debug, Default)]
 pub(crate) struct Network {
     causes: Vec<(u64, BTreeSet<DirectedLink>)>,

@@ -57,7 +57,7 @@ impl Key {
     }
 }
 
-/// The combined knowledge of all clients.
+/// The write outcomes observed by all clients.
 #[derive(Debug, Default)]
 pub(crate) struct Oracle {
     pub(crate) keys: BTreeMap<String, Key>,

@@ -25,7 +25,7 @@ pub(crate) enum SimFault {
     Blackout,
     /// A primary loses power and restarts without its log. Only happens if its replica has all data.
     Wipe(usize),
-    /// The same, but with just one bit flipped in one file. The number selects it.
+    /// Like `Wipe`, but only flips one bit in one file. The number selects the file and the bit.
     Flip(usize, u64),
     /// Writes and syncs fail (EIO) until the node restarts.
     BrokenDisk(usize),
@@ -62,7 +62,7 @@ pub(crate) enum SimFault {
 pub(crate) struct ScheduledFault {
     /// Offset from the start of the workload.
     pub(crate) at: Duration,
-    /// Time until the repair.
+    /// Time until the fault is repaired.
     pub(crate) lasts: Duration,
     pub(crate) fault: SimFault,
 }
@@ -112,7 +112,7 @@ impl Plan {
 /// A random fault. If `shard` is given, it targets one of that shard's initial nodes.
 fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
-    // Half last about as long as the node timeout, and half much longer.
+    // Half of the faults last about as long as the node timeout, and the rest last much longer.
     let lasts = if rng.below(2) == 0 { 100 + rng.below(1_400) } else { 1_500 + rng.below(4_000) };
     let node = match shard {
         None => rng.below(NODES as u64) as usize,
@@ -137,7 +137,7 @@ fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
     ScheduledFault { at: Duration::from_millis(at), lasts: Duration::from_millis(lasts), fault }
 }
 
-/// Kills a service or desktop app and restarts it later, or pauses a service for that long.
+/// Kills a service or desktop app and restarts it after a delay, or pauses a service for the same duration.
 fn random_process_fault(rng: &mut Rng) -> ScheduledFault {
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
     let fault = match rng.below(3) {
@@ -158,7 +158,8 @@ fn migrate(rng: &mut Rng) -> SimFault {
     SimFault::Migrate { first: (from * share + first) as u16, count: count as u16, to }
 }
 
-/// Manually migrates a key's slot to another primary. Half of these are interrupted by a node kill.
+/// Manually migrates a key's slot to another primary. Half of the migrations are interrupted by killing a
+/// node.
 fn manual_migration(rng: &mut Rng) -> Vec<ScheduledFault> {
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
     let planned = |after: u64, lasts: u64, fault| ScheduledFault {
@@ -175,8 +176,8 @@ fn manual_migration(rng: &mut Rng) -> Vec<ScheduledFault> {
     faults
 }
 
-/// Fails a shard over to its replica and back under high latency. Recent writes may be lost, while their
-/// clients end up on the same node again.
+/// Fails a shard over to its replica and back under high latency. Recent writes may be lost even though the
+/// clients that sent them end up on the original node.
 fn failover_and_failback(rng: &mut Rng) -> [ScheduledFault; 3] {
     let node = rng.below(PRIMARIES as u64) as usize;
     let at = QUIET_MS + rng.below(LOAD_MS / 2);
@@ -192,8 +193,9 @@ fn failover_and_failback(rng: &mut Rng) -> [ScheduledFault; 3] {
     ]
 }
 
-/// Isolates a primary from all nodes but not its clients, so it acknowledges writes that no replica has. Its
-/// replica is elected, then the old primary takes over again while those clients are still waiting.
+/// Isolates a primary from all other nodes but not from its clients, so it acknowledges writes that are never
+/// replicated. Its replica is elected, then the old primary takes over again while the clients are still
+/// waiting.
 fn isolate_and_failback(rng: &mut Rng) -> [ScheduledFault; 7] {
     let node = rng.below(PRIMARIES as u64) as usize;
     let at = QUIET_MS + rng.below(LOAD_MS / 2);
@@ -210,8 +212,8 @@ fn isolate_and_failback(rng: &mut Rng) -> [ScheduledFault; 7] {
         planned(0, cut, alone(false)),
         planned(20, 0, SimFault::Failover(node + PRIMARIES, "FORCE")),
         planned(700, 0, SimFault::Failover(node + PRIMARIES, "FORCE")),
-        // The old primary becomes a replica once it learns of its successor. It rejects earlier commands, so
-        // they are retried.
+        // The old primary rejects the failover command until it has discovered the new primary and become a
+        // replica, so the command is retried.
         planned(2_200, 0, back()),
         planned(2_900, 0, back()),
         planned(3_600, 0, back()),

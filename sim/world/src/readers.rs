@@ -1,5 +1,5 @@
-//! Clients that read other clients' writes at QUORUM. Once one has seen a write, no later reader may miss it,
-//! whatever guarantee the writer uses.
+//! Clients that read other clients' writes at QUORUM. Once any read has returned a write, all later reads
+//! must return it too, regardless of the writer's consistency guarantee.
 
 use std::rc::Rc;
 use std::time::Duration;

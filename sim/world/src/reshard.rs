@@ -1,6 +1,6 @@
 //! Migrates a slot key by key, using the same commands as `redis-cli --cluster reshard`. Any fault can
-//! interrupt a migration. After all repairs, interrupted migrations are completed, as with `redis-cli
-//! --cluster fix`.
+//! interrupt a migration. After all faults are repaired, interrupted migrations are completed, as with
+//! `redis-cli --cluster fix`.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,9 +17,9 @@ use crate::world::{DATABASES, PORT, SimStage, World};
 const REST: Duration = Duration::from_millis(100);
 /// Node-to-node migration timeout, in milliseconds.
 const MIGRATE_MS: &str = "1000";
-/// Maximum commands per migration. With more keys than this, it is abandoned.
+/// Maximum number of commands per migration. The migration is abandoned if the slot has more keys than this.
 const COMMANDS_MAX: usize = 100;
-/// Maximum attempts to finish an interrupted migration.
+/// Maximum number of attempts to finish an interrupted migration.
 const ATTEMPTS_MAX: usize = 20;
 
 /// Migrates a key's slot to a node while the workload runs.
@@ -37,7 +37,8 @@ pub(crate) async fn begin(world: Rc<World>, key: usize, to: usize) {
     }
 }
 
-/// Finishes all migrations. A slot split across two nodes goes to the one that has already received keys.
+/// Finishes all migrations. A slot that is split across two nodes is assigned to the node that has already
+/// received some of its keys.
 pub(crate) async fn finish(world: &Rc<World>) {
     let moved = world.moved.borrow().clone();
     for name in moved {
@@ -77,7 +78,8 @@ async fn try_finish(world: &Rc<World>, key: &str) -> bool {
     let mut stable = matches!(reply, Some(Value::Simple(_)));
     for (number, _) in others {
         let host = &world.machines[number].name;
-        // If the owner has already released the slot, its error names the node that must claim it.
+        // If the owner has already released the slot, its error reply identifies the node that must claim the
+        // slot.
         if let Some(Value::Error(error)) = &reply
             && let Some(id) = query_text(host, &["CLUSTER", "MYID"]).await
             && error.detail().ends_with(&id)
@@ -123,7 +125,8 @@ async fn migrate_slot(world: &Rc<World>, key: &str, to: usize, may_go_on: impl F
     try_command(target, &node).await && try_command(source, &node).await
 }
 
-/// A slot's first key in each of a node's databases that has one, paired with the database.
+/// Returns the first key of a slot in each of a node's databases, paired with the database. Databases with no
+/// keys in the slot are skipped.
 async fn first_keys(host: &str, slot: &str) -> Option<Vec<(&'static str, String)>> {
     let mut first = Vec::new();
     for database in DATABASES {

@@ -23,7 +23,7 @@ use crate::{bootstrap, desktop, globals, invariants, machine, reshard, service, 
 const EPOCH_S: u64 = 1_700_000_000;
 /// Timeout for forming the cluster.
 const FORMING: Duration = Duration::from_secs(60);
-/// Timeout for the cluster to recover after all repairs.
+/// Timeout for the cluster to recover after all faults are repaired.
 const HEALING: Duration = Duration::from_secs(60);
 /// Number of trace lines printed after a failed run.
 const LAST_LINES: usize = 40;

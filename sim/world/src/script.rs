@@ -24,7 +24,7 @@ pub(crate) struct Script {
 impl Script {
     pub(crate) fn new(world: Rc<World>) -> Script {
         let hosts = world.machines.iter().map(|machine| machine.name.clone()).collect();
-        // Otherwise it could read a snapshot that a failover rolls back.
+        // Otherwise the script could read a snapshot that is later rolled back by a failover.
         let router = Router::new(hosts, vec!["CLIENT", "CONSISTENCY", "QUORUM"]);
         Script { rng: Rng::from_seed(world.seed.wrapping_mul(1_000).wrapping_add(900)), world, router }
     }

@@ -1,5 +1,5 @@
-//! Three users who sort, move, add and delete the rows of one table while machines fail. The editor's intent
-//! oracle then checks the result.
+//! Three users sort, move, add and delete the rows of one table while machines fail. The editor's test oracle
+//! then checks that the result matches what the users intended.
 
 use std::cell::{Cell, RefCell};
 use std::error::Error;
@@ -16,32 +16,32 @@ use rustidocs_runtime::rng::Rng;
 use rustidocs_sheet::SheetDocument;
 use tokio::time::{sleep, timeout};
 
-use crate::world::{Computer, SimStage, World};
+use crate::world::{DesktopHost, SimStage, World};
 use crate::{desktop, service, trace};
 
 /// Only one in this many seeds includes a spreadsheet, which keeps the daily run short.
 const SEED_INTERVAL: u64 = 4;
 const DOCUMENT: &str = "prices";
-/// The service calculates formulas on real threads, which a seed cannot reproduce.
+/// The service calculates formulas on real threads, so their scheduling cannot be reproduced from a seed.
 const LIST: PriceListKind = PriceListKind::TableWithoutFormulas;
 const STEP: Duration = Duration::from_millis(250);
 const TIMEOUT: Duration = Duration::from_secs(40);
 
 pub(crate) struct SheetUser {
-    pub(crate) computer: Computer,
+    pub(crate) computer: DesktopHost,
     editor: RefCell<Option<ListEditor>>,
     is_saved: Cell<bool>,
 }
 
-/// Returns the users of a seed.
-pub(crate) fn users(seed: u64, computer: impl Fn(usize) -> Computer) -> Vec<SheetUser> {
+/// Returns the simulated users for a seed.
+pub(crate) fn users(seed: u64, computer: impl Fn(usize) -> DesktopHost) -> Vec<SheetUser> {
     let user = |number| SheetUser { computer: computer(number), editor: None.into(), is_saved: false.into() };
     (0..USERS).filter(|_| seed.is_multiple_of(SEED_INTERVAL)).map(user).collect()
 }
 
 /// Runs a user's desktop session until the simulation ends.
 pub(crate) async fn run(world: Rc<World>, number: usize) {
-    let Computer { name, host, .. } = &world.sheet_users[number].computer;
+    let DesktopHost { name, host, .. } = &world.sheet_users[number].computer;
     host.mark_booted();
     host.run(async {
         if let Err(error) = edit(&world, number).await {
@@ -83,7 +83,7 @@ async fn edit(world: &World, number: usize) -> Result<(), Box<dyn Error>> {
     }
 }
 
-/// Waits until every user has the stored workbook, and compares all copies with the oracle.
+/// Waits until every user's workbook matches the stored one, then checks each workbook against the oracle.
 pub(crate) async fn check(world: &World) -> Result<(), Box<dyn Error>> {
     if world.sheet_users.is_empty() {
         return Ok(());

@@ -67,7 +67,7 @@ pub(crate) fn digest() -> u64 {
     })
 }
 
-/// The last lines.
+/// Returns the last lines of the trace.
 pub(crate) fn last(count: usize) -> String {
     LINES.with_borrow(|lines| {
         let text = String::from_utf8_lossy(lines);

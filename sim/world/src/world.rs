@@ -49,7 +49,7 @@ pub(crate) enum SimStage {
     Showing,
 }
 
-/// A node's log: the bytes of each range whose log exists from the beginning.
+/// A dump of a node's log, with the bytes for each slot range whose log is complete from the beginning.
 pub(crate) type LogDump = Vec<Option<Vec<u8>>>;
 
 /// The simulation's view of a node.
@@ -59,28 +59,28 @@ pub(crate) struct NodeMachine {
     pub(crate) host: SimHost,
     /// The node does not start before this time.
     pub(crate) down_until: Cell<Duration>,
-    /// Its log, once requested.
+    /// The node's log dump, once it has been requested.
     pub(crate) shown: RefCell<Option<LogDump>>,
-    /// True if its log must be removed before it starts.
+    /// True if the node's log must be deleted before the next start.
     pub(crate) wipe: Cell<bool>,
     /// Selects a file and bit to flip before the next start.
     pub(crate) flip: Cell<Option<u64>>,
-    /// In-sync copy count when last observed as primary, or 0 if it is not a primary.
+    /// Size of the in-sync set when the node was last observed as primary, or 0 if it is not a primary.
     pub(crate) in_sync: Cell<usize>,
-    /// Number of times that its process has started.
+    /// Number of times the node's process has started.
     pub(crate) boots: Cell<u32>,
 }
 
-/// A machine without a node.
+/// A simulated machine that does not run a cluster node.
 #[derive(Debug, Default)]
-pub(crate) struct Computer {
+pub(crate) struct DesktopHost {
     pub(crate) name: String,
     pub(crate) host: SimHost,
     /// The computer does not start before this time.
     pub(crate) down_until: Cell<Duration>,
 }
 
-impl Computer {
+impl DesktopHost {
     /// Waits until the computer can start.
     pub(crate) async fn wait_until_up(&self) {
         while trace::now() < self.down_until.get() {
@@ -92,7 +92,7 @@ impl Computer {
 /// A computer with a user running the desktop app.
 #[derive(Debug, Default)]
 pub(crate) struct Desktop {
-    pub(crate) computer: Computer,
+    pub(crate) computer: DesktopHost,
     /// The document as the app displays it.
     pub(crate) shown: RefCell<String>,
     /// The last word typed in the app.
@@ -103,25 +103,25 @@ pub(crate) struct Desktop {
     pub(crate) settled: Cell<bool>,
 }
 
-/// A run.
+/// The shared state of a simulation run.
 pub(crate) struct World {
     pub(crate) seed: u64,
     pub(crate) plan: Plan,
     pub(crate) stage: Cell<SimStage>,
     pub(crate) machines: Vec<NodeMachine>,
-    pub(crate) services: Vec<Computer>,
+    pub(crate) services: Vec<DesktopHost>,
     pub(crate) desks: Vec<Desktop>,
     pub(crate) sheet_users: Vec<SheetUser>,
     /// The document that users edit.
     pub(crate) document: DocumentId,
-    /// The current round. After all repairs, users type one word per round. Until then, it is 0.
+    /// The current round, or 0 until all faults are repaired. After that, users type one word per round.
     pub(crate) round: Cell<u32>,
     pub(crate) authors: RefCell<Authors>,
     pub(crate) oracle: RefCell<Oracle>,
     pub(crate) epochs: RefCell<Epochs>,
     pub(crate) writers: RefCell<Writers>,
-    /// The start and count of the slots about to migrate, and the time until which that is likely. Clients
-    /// write to these slots more often.
+    /// The first slot and slot count of an upcoming migration, and the time by which it is expected to
+    /// happen. Clients write to these slots more often.
     pub(crate) leaving: Cell<(u16, u16, Duration)>,
     /// All detected failures, in order.
     pub(crate) faults: RefCell<Vec<String>>,
@@ -140,9 +140,9 @@ impl World {
     /// Fails if the document name is invalid, which would be a simulator bug.
     pub(crate) fn new(seed: u64, plan: Plan) -> Result<Rc<World>, String> {
         let machine = |number| NodeMachine { name: format!("n{}", number + 1), ..NodeMachine::default() };
-        let computer = |letter: char, number: usize| Computer {
+        let computer = |letter: char, number: usize| DesktopHost {
             name: format!("{letter}{}", number + 1),
-            ..Computer::default()
+            ..DesktopHost::default()
         };
         // The document's name determines its shard.
         let document = format!("notes-{}", Rng::from_seed(seed).below(1_000));

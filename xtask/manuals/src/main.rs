@@ -48,7 +48,8 @@ fn completions(shell: Shell, command: &mut Command, name: &str) -> String {
     clap_complete::generate(shell, command, name, &mut script);
     let script = String::from_utf8_lossy(&script);
     match shell {
-        // clap_complete 4.6 escapes a hyphen in the program name in two ways, so no subcommand would match.
+        // clap_complete 4.6 escapes hyphens in the program name inconsistently, so no subcommand would match
+        // without this fix.
         Shell::Bash => script.replace(&name.replace('-', "__subcmd__"), &name.replace('-', "__")),
         _ => script.into_owned(),
     }

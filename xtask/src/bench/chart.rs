@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 /// The chart's path in the repository.
 pub(super) const PATH: &str = "docs/pictures/speed.svg";
 
-/// The start of each report row whose result is a ratio to Hocuspocus, and its label in the chart.
+/// For each bar, the prefix of its report row and its label in the chart. These rows report results relative
+/// to Hocuspocus.
 const BARS: [(&str, &str); 8] = [
     ("cold open of the long document", "Opening a long document (time)"),
     ("1,000 edits to one document", "A burst of edits (CPU)"),

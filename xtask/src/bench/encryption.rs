@@ -1,4 +1,4 @@
-//! Measures a node's TLS overhead by alternating the same load, encrypted and plain.
+//! Measures a node's TLS overhead by running the same workload alternately with and without encryption.
 
 use std::path::Path;
 use std::process::Command;

@@ -9,9 +9,11 @@ use crate::repository::profile_dir;
 /// Runs this benchmark and returns its table.
 pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
     let json = run_example("failover", &["-p", "rustidocs-runtime", "--features", "testing"])?;
-    let saved = run_example("saved_again", &["-p", "doc-service", "--bins"])?;
-    let (saved_ms, most_ms) =
-        (json_metric(&saved, "failover_save_latency_ms")?, json_metric(&saved, "saved_again_max_ms")?);
+    let saved = run_example("failover_save_latency", &["-p", "doc-service", "--bins"])?;
+    let (saved_ms, most_ms) = (
+        json_metric(&saved, "failover_save_latency_ms")?,
+        json_metric(&saved, "failover_save_latency_max_ms")?,
+    );
     let (ours, redis) = (json_metric(&json, "ours_ms")?, json_metric(&json, "redis_ms")?);
     let (one, quorum) = (json_metric(&json, "one_per_second")?, json_metric(&json, "quorum_per_second")?);
     let rows = vec![

@@ -8,7 +8,7 @@
 //! - [`node`]: our node, Valkey and Redis: throughput, CPU time per operation, memory per key.
 //! - [`encryption`]: a node's TLS overhead.
 //! - [`service`]: our document service and Hocuspocus.
-//! - [`sheets`]: the service's cost for one large spreadsheet, and for many.
+//! - [`sheets`]: the service's resource usage with one large spreadsheet and with many spreadsheets.
 //! - [`documents`]: keystroke latency and the service's edit throughput.
 //! - [`desktop`]: spreadsheet frame times, and opening a long document.
 //! - [`failover`]: failover after a primary is killed, and the cost of QUORUM.

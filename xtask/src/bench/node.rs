@@ -15,18 +15,18 @@ const JOBS: u32 = 10_000;
 
 const VALKEY: ServerKind = ServerKind::Other("valkey-server", "9.1");
 
-/// Our node, then the others.
+/// The servers to compare, starting with our node.
 const SERVERS: [(&str, ServerKind); 3] = [
     ("RustiDocs", ServerKind::Ours),
     ("Valkey", VALKEY),
     ("Redis", ServerKind::Other("redis-server", "8.8")),
 ];
 
-/// A rate limiter, which calls three commands.
+/// A rate limiter script that calls three commands.
 const SCRIPT: &str = "local count = redis.call('incr', KEYS[1]) redis.call('pexpire', KEYS[1], ARGV[1]) \
                       return {count, redis.call('pttl', KEYS[1])}";
 
-/// A workload for each server, and our node's goal.
+/// A workload to run against each server, and the performance target for our node.
 pub(super) struct Workload {
     /// Name of the command, as in `redis-benchmark -t`; or `evalsha`, or `bullmq`.
     command: &'static str,
@@ -34,7 +34,7 @@ pub(super) struct Workload {
     pipeline: u32,
     /// Number of requests per round.
     requests: u32,
-    /// Minimum throughput or maximum CPU time, relative to the best other server.
+    /// Minimum throughput or maximum CPU time, relative to the best competing server.
     goal: Goal,
 }
 
@@ -55,7 +55,7 @@ const SET: Workload = Workload::new("set", 100, 1, Goal::AtMost(0.85));
 const PIPELINED_SET: Workload = Workload::new("set", 100, 16, Goal::AtLeast(1.8));
 const BULLMQ: Workload = Workload { requests: JOBS, ..Workload::new("bullmq", 0, 1, Goal::AtLeast(1.1)) };
 
-/// Workloads, with the size of the servers' values in bytes.
+/// Workloads, with the size of the stored values in bytes.
 const WITHOUT_LOG: [(usize, &[Workload]); 2] = [
     (100, &[GET, SET, Workload::new("get", 100, 16, Goal::AtLeast(1.6)), PIPELINED_SET]),
     (
@@ -116,7 +116,7 @@ fn throughput(
 }
 
 impl Workload {
-    /// Compares our node with the best other server. Each round has results for all [`SERVERS`].
+    /// Compares our node with the best competing server. Each round has results for all [`SERVERS`].
     fn row(&self, rounds: &[Vec<Measurement>]) -> ReportRow {
         let middle = |figure: &dyn Fn(&[Measurement]) -> f64| {
             median(rounds.iter().map(|round| figure(round)).collect())

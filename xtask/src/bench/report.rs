@@ -58,9 +58,10 @@ pub(super) struct ReportRow {
     pub(super) ours: String,
     /// The baseline result, with its unit. Empty if there is none.
     pub(super) peer: String,
-    /// The value compared with the goal: the ratio of the two results, or ours alone.
+    /// The value that is compared with the goal: either the ratio of our result to the baseline, or our
+    /// absolute result.
     pub(super) figure: f64,
-    /// The goal for that value.
+    /// The goal for `figure`.
     pub(super) goal: Goal,
 }
 

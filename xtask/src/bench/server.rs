@@ -1,4 +1,5 @@
-//! A server under benchmark, ours or a third party's. CPU time and memory come from the kernel.
+//! A server being benchmarked, either ours or a third party's. CPU time and memory usage are read from the
+//! kernel.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};

@@ -29,8 +29,8 @@ const ROUNDS_MAX: usize = 3;
 /// Workload options, described in prose in [`HOW`].
 const BURST: &str = "--burst 10000 --in-flight 100";
 const CROWD: &str = "--clients 200 --per-second 5 --seconds 5";
-/// Hocuspocus saves 10 s after the first edit and 2 s after the last, so durations of 8 and 18 s give it one
-/// save per 10 s, as continuous typing would.
+/// Hocuspocus saves 10 s after the first edit and 2 s after the last. Durations of 8 s and 18 s therefore
+/// trigger one save every 10 s, the same as continuous typing.
 const LONG_TEXT: &str = "--text 270000 --clients 1 --per-second 2 --seconds 18";
 const MANY_DOCUMENTS: &str = "--documents 200 --clients 1 --per-second 2 --seconds 8";
 const ROOM: &str = "--clients 100 --typists 10 --per-second 5 --seconds 8";

@@ -1,4 +1,5 @@
-//! Measures the document service's cost for one large spreadsheet, and for many: `xtask/sheets/measure.py`.
+//! Measures the document service's resource usage with one large spreadsheet and with many spreadsheets. See
+//! `xtask/sheets/measure.py`.
 
 use std::process::{Command, Stdio};
 

@@ -1,4 +1,5 @@
-//! License notices shipped with the binaries. Most library licenses require their text in every copy.
+//! License notices shipped with the binaries. Most library licenses require their text to be included in
+//! every distribution.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

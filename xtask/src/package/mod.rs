@@ -27,10 +27,10 @@ const MANUALS: &str = "rustidocs-manuals";
 /// The version of cargo-deb.
 const CARGO_DEB: &str = "3.8.0";
 
-/// Debian packages needed to build ours.
+/// Debian packages required to build our packages.
 const TOOLS: &[&str] = &["binutils", "dpkg-dev", "gettext", "xz-utils"];
 
-/// Debian packages needed to test ours.
+/// Debian packages required to test our packages.
 const TEST_TOOLS: &[&str] =
     &["appstream", "desktop-file-utils", "lintian", "mmdebstrap", "systemd-container"];
 
@@ -118,7 +118,8 @@ fn build() -> Result<PathBuf, String> {
     web::build()?;
     let mut cargo = cargo_command();
     cargo.args(["build", "--release", "--locked"]).current_dir(root());
-    // Use a single build so that the generator reuses the binaries' libraries.
+    // Build everything in one invocation so that the generator shares compiled dependencies with the
+    // binaries.
     for name in ["cluster", "doc-service", "desktop-client", MANUALS] {
         cargo.args(["--package", name]);
     }

@@ -13,7 +13,7 @@ use super::{START_DEADLINE, local, wait_until_listening};
 use crate::TaskResult;
 use crate::child::Service;
 
-/// Port of the first node. The others use consecutive ports.
+/// Port of the first node. The remaining nodes use consecutive ports.
 pub(super) const PORT: u16 = 7000;
 /// Offset from a node's port to its cluster bus port.
 pub(super) const BUS_OFFSET: u16 = 10_000;
@@ -71,7 +71,7 @@ fn form_cluster() -> TaskResult {
     })?;
     for number in PRIMARIES..NODES {
         let id = request(PORT + number - PRIMARIES, "CLUSTER MYID")?;
-        // A replica that owns slots has replaced its primary, and stays primary.
+        // A former replica that owns slots was promoted in a failover, so leave it as a primary.
         let owns_slots = request(PORT + number, "CLUSTER NODES")?
             .lines()
             .any(|line| line.contains("myself") && line.split(' ').count() > 8);

@@ -19,7 +19,8 @@ pub(super) fn test(names: &[String]) -> TaskResult {
     let program = setup::cargo_tool("cargo-fuzz", CARGO_FUZZ)?;
     let cargo_fuzz = |directory: &str, arguments: &[&str]| {
         let mut command = Command::new(&program);
-        // cargo-fuzz expects a nightly compiler. Without sanitizers, the pinned stable one works too.
+        // cargo-fuzz expects a nightly compiler, but the pinned stable compiler works as long as sanitizers
+        // are disabled.
         command.args(arguments).env("RUSTC_BOOTSTRAP", "1").current_dir(root().join(directory));
         command
     };

@@ -73,7 +73,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
     if arguments == ["--doc"] {
         return doctests();
     }
-    // Always build all crates: for a subset, cargo would rebuild their dependencies.
+    // Always build all crates, because selecting a subset would make cargo rebuild their dependencies.
     let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);
     let mut words = arguments.iter();
     let (mut deep, mut selected) = (false, Vec::new());
@@ -146,7 +146,8 @@ fn on_other_servers() -> TaskResult {
     Ok(())
 }
 
-/// Runs the version and backup tests with SeaweedFS, which verifies signatures, as the object store.
+/// Runs the version history and backup tests against SeaweedFS, an object store that verifies request
+/// signatures.
 fn on_s3() -> TaskResult {
     let (weed, folder) = (from_conda_forge("seaweedfs", SEAWEEDFS)?.join("weed"), root().join("target/s3"));
     let _ = std::fs::remove_dir_all(&folder);

@@ -19,7 +19,7 @@ pub(super) struct Skip {
     pub(super) reason: String,
 }
 
-/// Returns the tests to skip. In CI, having to skip any is an error.
+/// Returns the tests to skip. In CI, skipping a test is an error.
 pub(super) fn skips(cpus: usize) -> Result<Vec<Skip>, String> {
     let mut skips = Vec::new();
     if let Err(error) = probe_namespaces() {

@@ -7,7 +7,7 @@ use crate::TaskResult;
 use crate::child::run_to_completion;
 use crate::repository::root;
 
-/// Path of the report. nextest ignores `CARGO_TARGET_DIR` for it.
+/// Path of the report. nextest writes it here regardless of `CARGO_TARGET_DIR`.
 const REPORT: &str = "target/nextest/default/junit.xml";
 
 /// Number of tests in the list.

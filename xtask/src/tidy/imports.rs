@@ -1,12 +1,14 @@
-//! Checks imports between a crate's files: no large cycles, and none from a higher layer.
+//! Checks that the imports between a crate's files form no large cycles, and that no file imports from a
+//! higher layer.
 //!
-//! A file imports a name from the file that defines it, through a `use` or a path. A re-export (`pub use`) is
-//! not an import. Tests are ignored.
+//! A name used through a `use` declaration or a path counts as an import from the file that defines it. A
+//! re-export (`pub use`) is not an import. Tests are ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::Peekable;
 
-/// Maximum files in a cycle. In a larger one, no file can be understood without all the others.
+/// Maximum number of files in an import cycle. Larger cycles are hard to understand, because each file
+/// depends on all the others.
 const CIRCLE_FILES_MAX: usize = 10;
 
 /// A crate's modules by layer, from the bottom up. No module imports from a higher layer.
@@ -134,7 +136,8 @@ impl<'t> Crate<'t> {
         (rest.len() < path.len() || is_child).then_some(whole)
     }
 
-    /// The file that defines a path's item, and the item's name. `None` for a module.
+    /// Returns the name of the item that a path refers to and the file that defines it, or `None` if the path
+    /// refers to a module.
     fn find_definition(&self, mut path: Path<'t>) -> Option<(usize, &'t str)> {
         loop {
             let depth = (0..=path.len()).rev().find(|&depth| self.by_module.contains_key(&path[..depth]))?;
@@ -219,7 +222,7 @@ impl<'t> File<'t> {
         let mut is_pub = false;
         while let Some(word) = words.next() {
             match word {
-                // Not the `use<'_>` of a type.
+                // Ignore `use<'_>` bounds in types.
                 "use" if words.peek() != Some(&"<") => {
                     let mut found = Vec::new();
                     read_use(&mut words, &mut Vec::new(), &mut found);
@@ -398,14 +401,15 @@ mod tests {
     #[test]
     fn reexport_resolves_to_the_defining_file() {
         let files = [
-            ("cluster/src/server/mod.rs", "pub use self::blocked::BlockedOn;"),
-            ("cluster/src/server/blocked.rs", "pub struct BlockedOn;"),
-            ("cluster/src/config.rs", "use crate::server::BlockedOn;"),
+            ("cluster/src/server/mod.rs", "pub use self::blocked::BlockReason;"),
+            ("cluster/src/server/blocked.rs", "pub struct BlockReason;"),
+            ("cluster/src/config.rs", "use crate::server::BlockReason;"),
         ];
         let faults = violations(&files);
         assert_eq!(faults.len(), 1);
         assert!(
-            faults[0].ends_with("cluster/src/config.rs imports BlockedOn from cluster/src/server/blocked.rs"),
+            faults[0]
+                .ends_with("cluster/src/config.rs imports BlockReason from cluster/src/server/blocked.rs"),
             "{faults:?}"
         );
     }

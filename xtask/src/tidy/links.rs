@@ -1,13 +1,13 @@
-//! Checks Markdown links, the book's table of contents, and mentions of guides in any file.
+//! Checks Markdown links, the book's table of contents, and documentation paths mentioned in any file.
 
 use crate::book::SUMMARY;
 use crate::markdown::{anchors, links};
 
-/// Checks all files, each given as its path in the repository and its text.
+/// Checks all files. Each file is given as a repository path and its contents.
 pub(super) fn check(files: &[(String, String)], exists: impl Fn(&str) -> bool, faults: &mut Vec<String>) {
     let text_of = |path: &str| files.iter().find(|(name, _)| name == path).map_or("", |(_, text)| text);
     let chapters = links(SUMMARY, text_of(SUMMARY));
-    // This file's test contains broken links.
+    // Skip this file, because its tests intentionally contain broken links.
     for (name, text) in files.iter().filter(|(name, _)| name != file!()) {
         for (number, line) in (1..).zip(text.lines()) {
             for guide in mentioned_guides(line).filter(|guide| !exists(guide)) {

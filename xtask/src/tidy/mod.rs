@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - [`crates`]: dependencies between our crates, and one list of versions.
+//! - [`crates`]: dependencies between our crates, and centrally declared dependency versions.
 //! - [`imports`]: import cycles, and layering in the node and the service.
 //! - [`links`]: links in and to the documentation.
 //! - [`sources`]: module docs, file sizes, and names that only the runtime façade may use.

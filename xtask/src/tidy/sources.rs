@@ -1,6 +1,6 @@
 //! Checks module docs, file sizes, and names that only the runtime façade may use.
 
-/// Maximum lines per file. A longer file is doing two jobs.
+/// Maximum number of lines per file. A longer file likely has more than one responsibility.
 const FILE_LINES_MAX: usize = 600;
 
 /// Names that only `rustidocs_runtime` may use. Otherwise a simulation could not replace them.
@@ -15,14 +15,15 @@ const FACADE_ONLY: &[&str] = &[
     "getrandom::",
 ];
 
-/// Directories whose `src` this rule applies to.
+/// Directories whose `src` must go through the runtime façade.
 const UNDER_FACADE: &[&str] =
     &["shared/", "persistence/src/", "cluster/src/", "doc-service/src/", "desktop-client/src/session/"];
 
 /// Files that put time limits on child processes, which the simulation never starts.
 const NOT_SIMULATED: &[&str] = &["shared/calc/src/evaluator_client.rs", "shared/files/src/import.rs"];
 
-/// Entry-point files. Only these may read the environment, because no other behavior may depend on it.
+/// Entry-point files. Only these files may read environment variables, so that no other code depends on the
+/// environment.
 const STARTS: &[&str] = &["/src/main.rs", "/src/process.rs"];
 
 /// Names that always indicate a bug, with the reason.

@@ -112,7 +112,7 @@ fn write_table(state: &mut State, table: LuaTable, depth: usize, out: &mut Vec<u
         out.push(b']');
         return Ok(());
     }
-    // A large self-referencing table is enumerated once per level.
+    // A large self-referencing table is traversed again at every nesting level.
     heap::check_capacity(state, size_of_val(&entries[..]) * depth)?;
     out.push(b'{');
     for (index, (key, value)) in entries.into_iter().enumerate() {

@@ -1,6 +1,7 @@
 //! `string.find`, `match`, `gmatch` and `gsub` (Lua 5.1 manual, section 5.4.1).
 //!
-//! Matching can outlast any time limit, and rilua's matcher cannot be interrupted. This one polls the host.
+//! A match can run longer than any time limit, and rilua's matcher cannot be interrupted. This implementation
+//! polls the host so that the script can be aborted.
 
 use std::ops::Range;
 
@@ -21,7 +22,7 @@ const CAPTURES_MAX: usize = 32;
 /// Maximum backtracking depth, in pattern items.
 const DEPTH_MAX: usize = 200;
 
-/// Bytes examined between host checks.
+/// Number of bytes to examine before polling the host again.
 const STEPS_PER_CHECK: usize = 10_000;
 
 #[derive(Clone)]
@@ -286,7 +287,7 @@ fn strip_anchor(pattern: &[u8]) -> (&[u8], bool) {
     pattern.strip_prefix(b"^").map_or((pattern, false), |rest| (rest, true))
 }
 
-/// Implements `match` and `find`, which returns positions before the captures.
+/// Implements `match` and `find`. `find` also returns the match positions, before the captures.
 fn search(state: &mut State, is_find: bool) -> Result<u32> {
     let (subject, pattern) = (state.string_argument(1)?, state.string_argument(2)?);
     let (text, from) = (state.bytes(subject), state.opt_integer(3, 1)?);

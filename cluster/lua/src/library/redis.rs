@@ -12,7 +12,7 @@ use crate::{heap, resp, sandbox};
 /// The Redis version that scripting is compatible with.
 const VERSION: (&str, usize) = ("7.2.0", 0x07_02_00);
 
-/// The `set_repl` argument that propagates effects to the log and replicas.
+/// The `set_repl` argument that propagates writes to both the log and the replicas.
 const REPL_ALL: usize = 3;
 
 /// Maximum `redis.log` message length in characters.

@@ -8,7 +8,8 @@ use crate::compile::compile;
 use crate::values::{Functions, RESULTS_MAX, Result, State, Val, Values, fail, number};
 use crate::{heap, sandbox, scope};
 
-/// Maximum source a script can compile with `loadstring`, in bytes. Code does not count toward the heap.
+/// Maximum amount of source code that a script can compile with `loadstring`, in bytes. Compiled code does
+/// not count toward the heap limit.
 const COMPILED_BYTES_MAX: usize = 8 << 20;
 
 /// Maximum coroutine nesting depth.
@@ -277,7 +278,7 @@ fn insert(state: &mut State) -> Result<u32> {
     if state.count() == 2 {
         return state.set(list, number(state.length(list) + 1), state.argument(2)).map(|()| 0);
     }
-    // Every position between this one and the end is visited.
+    // The operation iterates over every index from this position to the end of the table.
     if state.count() == 3 && state.check_integer(2)? < -(RESULTS_MAX as i64) {
         return Err(state.arg_error(2, "position out of bounds"));
     }

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 use super::super::bus::Bus;
 use super::super::connection::{LinkCloseReason, READ_BYTES, WriteBuffer, reserve_read_space, write_timeout};
-use super::super::packet::{self, BadPacket, PacketKind};
+use super::super::packet::{self, PacketError, PacketKind};
 use super::link_packet::{self, LinkPacket};
 
 /// A link over which a peer publishes to this node.
@@ -25,7 +25,7 @@ pub struct IncomingLink {
     pub peer: NodeId,
     /// Creation time in Unix milliseconds.
     pub since_unix_ms: u64,
-    /// The interest version the peer has acknowledged; 0 for none.
+    /// The version of our interest set that the peer has acknowledged, or 0 if none.
     heard: AtomicU64,
     /// True once delivery has stopped. Locked during delivery.
     closed: Mutex<bool>,
@@ -49,8 +49,8 @@ impl IncomingLink {
         self.ended.send_replace(true);
     }
 
-    /// Closes the link. It delivers nothing after this returns, so its messages all precede those of the next
-    /// link.
+    /// Closes the link. No messages are delivered after this returns, so they cannot interleave with messages
+    /// from a replacement link.
     pub(super) fn close(&self) {
         *self.closed.lock() = true;
         self.request_close();
@@ -90,7 +90,7 @@ pub(in super::super) fn take_over(
 fn validate_handshake(bus: &Bus, buffer: &[u8]) -> Result<NodeId, LinkCloseReason> {
     let Some(frame) = packet::frame(buffer)? else { return Err(LinkCloseReason::Here) };
     let LinkPacket::Publisher(meant) = link_packet::read(frame)? else {
-        return Err(BadPacket::Link(frame.kind).into());
+        return Err(PacketError::Link(frame.kind).into());
     };
     if meant != bus.my_id() || !bus.is_member(frame.sender) {
         return Err(LinkCloseReason::Stranger(frame.sender));
@@ -110,7 +110,8 @@ async fn serve(bus: Arc<Bus>, peer: NodeId, stream: DetachedStream, mut buffer: 
         buffer.advance(greeting);
     }
     let link = Arc::new(IncomingLink::new(peer, time::now_ms()));
-    // Register before sending the interests, so that new subscriptions wait for this peer.
+    // Register the link before sending the interest set, so that new subscriptions wait for this peer's
+    // acknowledgment.
     bus.messages.incoming.add(&link);
     let (reader, writer) = stream.split();
     let mut closed = link.ended.subscribe();
@@ -127,7 +128,7 @@ async fn serve(bus: Arc<Bus>, peer: NodeId, stream: DetachedStream, mut buffer: 
     }
 }
 
-/// Sends this node's interests, then every change to them.
+/// Sends this node's full subscription interest set, followed by incremental updates.
 async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> LinkCloseReason {
     let interest = &bus.pubsub().interest;
     let mut versions = interest.versions();
@@ -184,7 +185,7 @@ fn handle_packets(bus: &Bus, link: &IncomingLink, buffer: &[u8]) -> Result<usize
             return Ok(taken);
         };
         if frame.sender != link.peer {
-            return Err(BadPacket::Sender(frame.sender).into());
+            return Err(PacketError::Sender(frame.sender).into());
         }
         match link_packet::read(frame)? {
             LinkPacket::Publish { channel, payload } => {
@@ -196,7 +197,7 @@ fn handle_packets(bus: &Bus, link: &IncomingLink, buffer: &[u8]) -> Result<usize
                 bus.messages.incoming.record_ack(link, version);
             }
             LinkPacket::Publisher(_) | LinkPacket::Interest(..) => {
-                return Err(BadPacket::Link(frame.kind).into());
+                return Err(PacketError::Link(frame.kind).into());
             }
         }
         taken += frame.len();

@@ -19,8 +19,8 @@ pub struct IncomingLinks {
 }
 
 impl IncomingLinks {
-    /// Adds a peer's new link. By the time this returns, its previous link is closed and delivers nothing
-    /// more.
+    /// Adds a new link from a peer. By the time this returns, the peer's previous link is closed and has
+    /// stopped delivering messages.
     pub(super) fn add(&self, link: &Arc<IncomingLink>) {
         let before = self.links.lock().insert(link.peer, Arc::clone(link));
         if let Some(before) = before {

@@ -13,7 +13,7 @@ use shared::node_id::NodeId;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::super::packet::{BadPacket, PACKET_BYTES_MIN, PacketFrame, PacketKind, begin, finish};
+use super::super::packet::{PACKET_BYTES_MIN, PacketError, PacketFrame, PacketKind, begin, finish};
 use super::super::wire::PacketReader;
 use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
 
@@ -26,7 +26,8 @@ const PATTERNS: u16 = SLOTS as u16;
 /// The contents of one packet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LinkPacket<'p> {
-    /// The first packet: the sender publishes over this link, to this node only.
+    /// The first packet on a link. Declares that the sender will use the link to publish messages to the
+    /// given node only.
     Publisher(NodeId),
     /// A message for a channel's subscribers.
     Publish {
@@ -35,9 +36,10 @@ pub enum LinkPacket<'p> {
         /// The message.
         payload: &'p [u8],
     },
-    /// A versioned full or incremental update of the sender's interests.
+    /// A versioned update, either full or incremental, of the sender's subscription interest set.
     Interest(u64, InterestUpdate),
-    /// Acknowledges an interest version. The sender applies it to all subsequent messages.
+    /// Acknowledges a version of the interest set. The sender filters all subsequent messages using that
+    /// version.
     Heard(u64),
 }
 
@@ -45,7 +47,7 @@ pub enum LinkPacket<'p> {
 ///
 /// # Errors
 /// The frame is not a valid message link packet.
-pub fn read(frame: PacketFrame<'_>) -> Result<LinkPacket<'_>, BadPacket> {
+pub fn read(frame: PacketFrame<'_>) -> Result<LinkPacket<'_>, PacketError> {
     let mut reader = PacketReader::new(frame.body);
     let packet = match frame.kind {
         PacketKind::Publisher => LinkPacket::Publisher(reader.node_id()?),
@@ -63,22 +65,22 @@ pub fn read(frame: PacketFrame<'_>) -> Result<LinkPacket<'_>, BadPacket> {
             LinkPacket::Interest(reader.u64()?, InterestUpdate::Changes(read_changes(&mut reader)?))
         }
         PacketKind::InterestHeard => LinkPacket::Heard(reader.u64()?),
-        other => return Err(BadPacket::Link(other)),
+        other => return Err(PacketError::Link(other)),
     };
     reader.finish()?;
     Ok(packet)
 }
 
-fn read_changes(reader: &mut PacketReader<'_>) -> Result<Vec<(InterestTopic, bool)>, BadPacket> {
+fn read_changes(reader: &mut PacketReader<'_>) -> Result<Vec<(InterestTopic, bool)>, PacketError> {
     let count = usize::from(reader.u16()?);
     if count > INTEREST_CHANGES_MAX {
-        return Err(BadPacket::Value("too many changes"));
+        return Err(PacketError::Value("too many changes"));
     }
     let mut changes = Vec::with_capacity(count);
     for _ in 0..count {
         let topic = match reader.u16()? {
             PATTERNS => InterestTopic::Patterns,
-            slot => InterestTopic::Slot(Slot::new(slot).ok_or(BadPacket::Value("an invalid slot"))?),
+            slot => InterestTopic::Slot(Slot::new(slot).ok_or(PacketError::Value("an invalid slot"))?),
         };
         changes.push((topic, reader.flag()?));
     }
@@ -112,7 +114,7 @@ pub fn kind(update: &InterestUpdate) -> PacketKind {
     }
 }
 
-/// Encodes a versioned full or incremental update of this node's interests.
+/// Encodes a versioned update, either full or incremental, of this node's subscription interest set.
 pub fn interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes {
     let out = match update {
         InterestUpdate::Full(topics) => {
@@ -125,7 +127,7 @@ pub fn interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes 
         InterestUpdate::Changes(changes) => {
             let mut out = begin(sender, kind(update), 10 + 3 * changes.len());
             out.extend_from_slice(&version.to_be_bytes());
-            // The caller never passes more changes than fit.
+            // The caller limits the number of changes, so the count fits in a `u16`.
             let count = u16::try_from(changes.len()).unwrap_or(u16::MAX);
             out.extend_from_slice(&count.to_be_bytes());
             for &(topic, on) in changes {

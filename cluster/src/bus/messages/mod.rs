@@ -1,22 +1,22 @@
 //! Message links carry published messages to the nodes that have subscribers for them.
 //!
 //! Each node opens a link to the bus port of every reachable member and publishes over it. The peer sends its
-//! interests back on the same link ([`crate::pubsub::interest`]): first the full set, then each change. The
-//! publisher acknowledges them. Until the full set arrives, it sends every message, so that no subscriber
-//! misses one.
+//! subscription interest set back on the same link ([`crate::pubsub::interest`]): first in full, then as
+//! incremental updates, which the publisher acknowledges. Until the full set arrives, the publisher forwards
+//! every message, so that no subscriber misses any.
 //!
-//! When a SUBSCRIBE adds an interest, its reply is held until every publishing peer has acknowledged it, for
-//! at most [`INTEREST_HEARD_MS_MAX`]. Any message published afterward, on any node, therefore reaches the
-//! subscriber. A peer that misses the deadline is disconnected, and its new link starts out sending every
-//! message.
+//! When a SUBSCRIBE extends the interest set, its reply is delayed until every publishing peer has
+//! acknowledged the update, for up to [`INTEREST_HEARD_MS_MAX`]. Any message published afterward, on any
+//! node, therefore reaches the subscriber. A peer that times out is disconnected, and initially forwards
+//! every message after it reconnects.
 //!
 //! These links run on the workers, like clients. They never block on the engine or the bus thread.
 //!
 //! # Layout
 //!
 //! - [`link_packet`]: the packets on these links.
-//! - [`outgoing`]: a link this node opened for publishing. [`peer_interests`]: the peer's interests.
-//! - [`incoming`]: a link that a peer opened. [`incoming_links`]: all of them.
+//! - [`outgoing`]: a link this node opened for publishing. [`peer_interests`]: what the peer subscribes to.
+//! - [`incoming`]: a link opened by a peer. [`incoming_links`]: the set of all incoming links.
 
 pub mod incoming;
 pub mod incoming_links;
@@ -53,7 +53,7 @@ pub struct MessageLinks {
     outgoing: RwLock<Vec<Arc<OutgoingLink>>>,
     /// Links from publishing peers.
     pub incoming: IncomingLinks,
-    /// Timeout for a peer to accept a connection or read, in milliseconds.
+    /// Timeout for connecting or writing to a peer, in milliseconds.
     timeout_ms: AtomicU64,
 }
 
@@ -136,7 +136,7 @@ impl MessageLinks {
         }
     }
 
-    /// Number of open outgoing links whose peer's interests are known.
+    /// Number of open outgoing links on which the peer's interest set has been received.
     pub fn open_count(&self) -> usize {
         self.outgoing.read().iter().filter(|link| link.interests.is_known()).count()
     }

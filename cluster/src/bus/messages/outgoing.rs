@@ -12,7 +12,7 @@ use tokio::sync::{Notify, watch};
 
 use super::super::bus::Bus;
 use super::super::connection::{LinkCloseReason, WriteBuffer, write_timeout};
-use super::super::packet::{self, BadPacket, PacketKind};
+use super::super::packet::{self, PacketError, PacketKind};
 use super::super::queue::SendQueue;
 use super::link_packet::{self, LinkPacket};
 use super::peer_interests::PeerInterests;
@@ -37,7 +37,7 @@ pub struct OutgoingLink {
     pub since_unix_ms: u64,
     /// Messages waiting to be sent.
     pub queue: SendQueue,
-    /// The peer's interests.
+    /// The peer's subscription interest set.
     pub interests: PeerInterests,
     /// Drops the current connection, forcing a reconnect.
     reset: Notify,
@@ -166,7 +166,7 @@ async fn write(
     }
 }
 
-/// Reads the peer's interests.
+/// Reads subscription updates from the peer.
 async fn read(
     bus: &Bus,
     link: &OutgoingLink,
@@ -193,14 +193,14 @@ async fn read(
     }
 }
 
-/// Handles the next packet. Returns its version and length.
-fn handle_packet(bus: &Bus, link: &OutgoingLink, buffer: &[u8]) -> Result<Option<(u64, usize)>, BadPacket> {
+/// Handles the next packet. Returns the interest set version that it carries, and the packet length.
+fn handle_packet(bus: &Bus, link: &OutgoingLink, buffer: &[u8]) -> Result<Option<(u64, usize)>, PacketError> {
     let Some(frame) = packet::frame(buffer)? else { return Ok(None) };
     if frame.sender != link.peer {
-        return Err(BadPacket::Sender(frame.sender));
+        return Err(PacketError::Sender(frame.sender));
     }
     let LinkPacket::Interest(version, update) = link_packet::read(frame)? else {
-        return Err(BadPacket::Link(frame.kind));
+        return Err(PacketError::Link(frame.kind));
     };
     bus.counters.record_received(frame.kind);
     link.interests.apply_update(&update)?;

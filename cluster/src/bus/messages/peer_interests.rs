@@ -1,17 +1,18 @@
-//! The interests of the node at the other end of a message link.
+//! Tracks what the peer at the other end of a message link subscribes to.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use shared::limits::SLOTS;
 use shared::slot::Slot;
 
-use super::super::packet::BadPacket;
+use super::super::packet::PacketError;
 use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
 
-/// A peer's interests (2 KiB). Checked for every published message, with one or two loads and no lock.
+/// A summary of a peer's subscriptions (2 KiB). Checked for every published message, using one or two atomic
+/// loads and no lock.
 #[derive(Debug)]
 pub struct PeerInterests {
-    /// True if the peer has sent its interests on the current connection.
+    /// True if the peer has reported its subscriptions on the current connection.
     known: AtomicBool,
     /// True if the peer has pattern subscriptions.
     patterns: AtomicBool,
@@ -30,8 +31,8 @@ impl Default for PeerInterests {
 }
 
 impl PeerInterests {
-    /// True if messages for channels in this slot must be sent: the peer is interested, or its interests are
-    /// unknown.
+    /// True if messages for channels in this slot must be forwarded, because the peer either may have a
+    /// matching subscription or has not reported its subscriptions yet.
     #[inline]
     pub fn has(&self, slot: Slot) -> bool {
         let word = self.slots[slot.index() / 64].load(Ordering::Acquire);
@@ -40,12 +41,12 @@ impl PeerInterests {
             || !self.known.load(Ordering::Acquire)
     }
 
-    /// True if the interests are known.
+    /// True if the peer has reported its subscriptions.
     pub fn is_known(&self) -> bool {
         self.known.load(Ordering::Acquire)
     }
 
-    /// Invalidates the interests after a disconnect.
+    /// Marks the peer's subscriptions as unknown after a disconnect.
     pub(super) fn invalidate(&self) {
         self.known.store(false, Ordering::Release);
     }
@@ -54,11 +55,11 @@ impl PeerInterests {
     ///
     /// # Errors
     /// An incremental update arrived before the full set.
-    pub(super) fn apply_update(&self, update: &InterestUpdate) -> Result<(), BadPacket> {
+    pub(super) fn apply_update(&self, update: &InterestUpdate) -> Result<(), PacketError> {
         match update {
             InterestUpdate::Full(topics) => self.replace(topics),
             InterestUpdate::Changes(_) if !self.is_known() => {
-                return Err(BadPacket::Value("changes to unannounced subscriptions"));
+                return Err(PacketError::Value("changes to unannounced subscriptions"));
             }
             InterestUpdate::Changes(changes) => {
                 changes.iter().for_each(|&(topic, wanted)| self.change(topic, wanted))
@@ -101,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn sends_everything_until_peer_reports_interests() {
+    fn forwards_all_messages_until_peer_reports_subscriptions() {
         let interests = PeerInterests::default();
         assert!(interests.has(slot(1)) && !interests.is_known());
         let slots = [slot(0), slot(9), slot(16_383)];

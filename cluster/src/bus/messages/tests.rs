@@ -1,4 +1,5 @@
-//! Message link tests: packet decoding, message routing, and which peers a subscription waits for.
+//! Tests for message links: packet decoding, message routing, and acknowledgment of new subscriptions by
+//! peers.
 
 use proptest::prelude::*;
 use shared::limits::{BUS_QUEUE_BYTES_MAX, INTEREST_CHANGES_MAX, SLOTS};
@@ -7,7 +8,7 @@ use shared::slot_set::SlotSet;
 use super::incoming::IncomingLink;
 use super::link_packet::{LinkPacket, PUBLISHED_BYTES_MAX};
 use super::*;
-use crate::bus::packet::{self, BadPacket, PacketFrame};
+use crate::bus::packet::{self, PacketError, PacketFrame};
 use crate::engine::Message;
 use crate::pubsub::interest::{InterestTopic, InterestUpdate, Topics};
 
@@ -79,29 +80,29 @@ fn rejects_invalid_fields_despite_valid_crc() {
     let read =
         |kind, body: &[u8]| link_packet::read(PacketFrame { kind, sender: node_id(1), body }).unwrap_err();
     let no_slot = [&[0; 8][..], &[0, 1], &[0x40, 1, 1]].concat();
-    assert_eq!(read(PacketKind::InterestChanges, &no_slot), BadPacket::Value("an invalid slot"));
+    assert_eq!(read(PacketKind::InterestChanges, &no_slot), PacketError::Value("an invalid slot"));
     let many = u16::try_from(INTEREST_CHANGES_MAX + 1).unwrap().to_be_bytes();
     let many = [&[0; 8][..], &many, &[0; 3 * (INTEREST_CHANGES_MAX + 1)]].concat();
-    assert_eq!(read(PacketKind::InterestChanges, &many), BadPacket::Value("too many changes"));
-    assert_eq!(read(PacketKind::Publish, &[0, 0, 0, 3, b'c', b'h']), BadPacket::Short);
-    assert_eq!(read(PacketKind::InterestHeard, &[0; 9]), BadPacket::Long);
-    assert_eq!(read(PacketKind::Interest, &[0; 8 + SlotSet::WIRE_BYTES]), BadPacket::Short);
+    assert_eq!(read(PacketKind::InterestChanges, &many), PacketError::Value("too many changes"));
+    assert_eq!(read(PacketKind::Publish, &[0, 0, 0, 3, b'c', b'h']), PacketError::Short);
+    assert_eq!(read(PacketKind::InterestHeard, &[0; 9]), PacketError::Long);
+    assert_eq!(read(PacketKind::Interest, &[0; 8 + SlotSet::WIRE_BYTES]), PacketError::Short);
 }
 
 #[test]
 fn gossip_and_message_packets_are_not_interchangeable() {
     let fail = crate::bus::packet::encode(node_id(1), &Message::Fail(node_id(2)));
-    assert_eq!(link_packet::read(frame(&fail)), Err(BadPacket::Link(PacketKind::Fail)));
+    assert_eq!(link_packet::read(frame(&fail)), Err(PacketError::Link(PacketKind::Fail)));
     let published = link_packet::publish(node_id(1), b"c", b"m").unwrap();
     let mut buffer = bytes::BytesMut::from(&published[..]);
-    assert_eq!(packet::next(&mut buffer), Err(BadPacket::Link(PacketKind::Publish)));
+    assert_eq!(packet::next(&mut buffer), Err(PacketError::Link(PacketKind::Publish)));
 }
 
 fn address(port: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], port))
 }
 
-/// Links to nodes 1 to 3, which have not sent their interests yet.
+/// Creates links to nodes 1 to 3, none of which has reported its subscriptions yet.
 fn three_links() -> (MessageLinks, Vec<Arc<OutgoingLink>>, Counters) {
     let messages = MessageLinks::default();
     let links =
@@ -115,7 +116,7 @@ fn single_slot_interest(slot: Slot) -> InterestUpdate {
 }
 
 #[test]
-fn publishes_to_peers_with_matching_or_unknown_interests() {
+fn publishes_to_peers_with_matching_or_unknown_subscriptions() {
     let (messages, links, counters) = three_links();
     links[0].interests.apply_update(&single_slot_interest(Slot::for_key(b"c"))).unwrap();
     links[1].interests.apply_update(&single_slot_interest(Slot::for_key(b"other"))).unwrap();

@@ -11,7 +11,7 @@ use super::point::{BITS_MAX, EARTH_RADIUS_M, LATITUDE, LONGITUDE, Point, degrees
 /// Half the equator in the Mercator projection, in meters.
 const HALF_EQUATOR_M: f64 = 20_037_726.37;
 
-/// Maximum cells per search. Beyond this, larger cells are used.
+/// Maximum number of grid cells per search. If more would be needed, a coarser grid is used.
 const CELLS_MAX: usize = 64;
 
 /// Margin around the bounds for rounding errors, in degrees (about a centimeter).
@@ -120,7 +120,8 @@ impl Area {
         }
     }
 
-    /// Returns bounds extending the given degrees east and west, and meters north and south.
+    /// Returns a bounding box around the center, given its east-west extent in degrees and its north-south
+    /// extent in meters on each side.
     fn bounds_around_center(&self, sideways: f64, upwards_m: f64) -> BoundingBox {
         let (Point { longitude, latitude }, upwards) = (self.centre, degrees(upwards_m / EARTH_RADIUS_M));
         BoundingBox {

@@ -1,6 +1,7 @@
 //! Geospatial commands. A location is a sorted set member whose score is its geohash.
 //!
-//! Sines can differ in the last bit across machines, so we log scores, never coordinates or searches.
+//! Results of `sin` can differ in the last bit between machines, so we log the computed scores rather than
+//! coordinates or search commands.
 //!
 //! # Layout
 //!

@@ -25,7 +25,8 @@ pub(super) struct Axis {
 }
 
 impl Axis {
-    /// Returns which of 2^`bits` intervals contains a value. The limit itself gets an extra interval.
+    /// Divides the axis into 2^`bits` intervals and returns the index of the one containing the value. A
+    /// value equal to the upper limit falls into an extra interval.
     pub(super) fn index(self, degrees: f64, bits: u32) -> u32 {
         let share = (degrees.clamp(-self.limit, self.limit) + self.limit) / (2.0 * self.limit);
         (share * f64::from(1_u32 << bits)) as u32

@@ -10,7 +10,7 @@ use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::sorted_set::range::ScoreRange;
 
-/// Maximum members per logged `ZADD`, since requests have an argument limit.
+/// Maximum number of members per logged `ZADD`, since the number of arguments in a request is limited.
 const MEMBERS_PER_EFFECT: usize = 512;
 
 /// The command variant, which determines its arguments.
@@ -302,7 +302,7 @@ impl<'a> Query<'a> {
         }))
     }
 
-    /// Returns the number of details reported per member.
+    /// Returns the number of extra fields in the reply for each member.
     fn detail_count(&self) -> usize {
         usize::from(self.with_distance) + usize::from(self.with_hash) + usize::from(self.with_point)
     }

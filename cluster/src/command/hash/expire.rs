@@ -175,7 +175,8 @@ pub(super) fn hpexpiretime(
     reply_expiries(context, args, reply, |at, _| at)
 }
 
-/// Replies with field expiries. `form` receives each expiry and the current time, which is never later.
+/// Replies with the expiry of each field. `form` is called with the expiry and the current time; the expiry
+/// is never in the past.
 fn reply_expiries(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
@@ -279,7 +280,8 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     Ok(())
 }
 
-/// Sets fields with an expiry in the past, which removes them. Subscribers get every lifecycle event.
+/// Sets fields with an expiry in the past, which removes them. Subscribers still receive keyspace events for
+/// every step.
 fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> CommandResult {
     let Some(hash) = context.find_mut::<Hash>(key)? else {
         for event in [

@@ -20,9 +20,11 @@ pub(super) fn without_options(
 }
 
 /// Parses `[option…] FIELDS count field… [option…]` starting at `first`. Each field takes `width` arguments.
-/// Returns their indices, and calls `options` with those before and after.
+/// Returns the indices of the field arguments, and calls `options` with the indices of the leading and
+/// trailing options.
 ///
-/// Valkey has no options after the fields. Redis 8.8 does, and sends them to its replicas.
+/// Valkey does not accept options after the fields. Redis 8.8 does, and sends commands in that form to its
+/// replicas.
 pub(super) fn with_options(
     args: &Args<'_>,
     first: usize,

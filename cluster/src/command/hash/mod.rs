@@ -25,11 +25,11 @@ const HASH: CommandGroup = CommandGroup::Hash;
 /// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    HASH.row("hset", -4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets fields of a hash.", hset),
-    HASH.row("hmset", -4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets fields of a hash (deprecated; use HSET).", hmset),
-    HASH.row("hsetnx", 4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets a field of a hash if it does not exist.", hsetnx),
-    HASH.row("hget", 3, READ | FAST, ONE_KEY, "2.0.0", "Returns the value of a field of a hash.", hget),
-    HASH.row("hmget", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the values of fields of a hash.", hmget),
+    HASH.row("hset", -4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets hash fields.", hset),
+    HASH.row("hmset", -4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets hash fields (deprecated; use HSET).", hmset),
+    HASH.row("hsetnx", 4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets a hash field if it does not exist.", hsetnx),
+    HASH.row("hget", 3, READ | FAST, ONE_KEY, "2.0.0", "Returns the value of a hash field.", hget),
+    HASH.row("hmget", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the values of multiple hash fields.", hmget),
     HASH.row("hgetall", 2, READ, ONE_KEY, "2.0.0", "Returns all fields and values of a hash.", hgetall),
     HASH.row("hkeys", 2, READ, ONE_KEY, "2.0.0", "Returns all fields of a hash.", hkeys),
     HASH.row("hvals", 2, READ, ONE_KEY, "2.0.0", "Returns all values of a hash.", hvals),

@@ -5,7 +5,7 @@ use super::{CommandResult, find, format, sparse};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::entry::KeyExpiry;
 
-/// Cardinalities checked by PFSELFTEST. Only a few, as it blocks other clients.
+/// Cardinalities checked by PFSELFTEST. The list is short because the command blocks other clients.
 const CHECKPOINTS: [i64; 6] = [1, 10, 100, 1_000, 10_000, 100_000];
 
 pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {

@@ -8,7 +8,7 @@
 
 use super::HEADER_BYTES;
 use super::estimator::REGISTERS;
-use super::sparse::{self, RaiseOutcome};
+use super::sparse::{self, RegisterUpdateOutcome};
 use crate::command::CommandError;
 
 const MAGIC: &[u8] = b"HYLL";
@@ -79,22 +79,23 @@ pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandEr
     Ok(())
 }
 
-/// Raises a register to `rank`. Returns true if it was lower. Fails if the value is corrupt.
+/// Increases a register to at least `rank`. Returns true if the register changed. Fails if the value is
+/// corrupt.
 pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bool, CommandError> {
     if !is_dense(value) {
         match sparse::raise(value, register, rank)? {
-            RaiseOutcome::Not => return Ok(false),
-            RaiseOutcome::Done => {
+            RegisterUpdateOutcome::Not => return Ok(false),
+            RegisterUpdateOutcome::Done => {
                 invalidate(value);
                 return Ok(true);
             }
-            RaiseOutcome::NeedsDense => make_dense(value)?,
+            RegisterUpdateOutcome::NeedsDense => make_dense(value)?,
         }
     }
     Ok(raise_dense(value, register, rank))
 }
 
-/// Raises a dense register to `rank`. Returns true if it was lower.
+/// Increases a dense register to at least `rank`. Returns true if the register changed.
 pub(super) fn raise_dense(value: &mut [u8], register: usize, rank: u8) -> bool {
     let lower = set_if_higher(&mut value[HEADER_BYTES..], register, rank);
     if lower {

@@ -94,8 +94,8 @@ fn pfcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-/// Returns one key's estimate and caches it in the value. Clients can read these bytes, so the change is
-/// logged like any other.
+/// Returns the cardinality estimate for one key and caches it in the value. The cached bytes are visible to
+/// clients, so the update is logged as a regular write.
 fn count(context: &mut KeyContext<'_>, key: &[u8]) -> Result<i64, CommandError> {
     let Some(value) = find(context, key)? else { return Ok(0) };
     if let Some(count) = format::cached_estimate(value) {

@@ -56,7 +56,8 @@ pub(super) fn put(out: &mut Vec<u8>, rank: u8, registers: usize) {
     }
 }
 
-/// Visits each run with its first register. Fails unless the runs cover all registers exactly.
+/// Calls the visitor with each run and the index of its first register. Fails unless the runs cover all
+/// registers exactly.
 pub(super) fn for_each_run(
     value: &[u8],
     mut each: impl FnMut(usize, RegisterRun),
@@ -82,19 +83,23 @@ pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandEr
 }
 
 /// Outcome of [`raise`].
-pub(super) enum RaiseOutcome {
+pub(super) enum RegisterUpdateOutcome {
     /// The register was updated.
     Done,
-    /// The register was not lower.
+    /// The register already had an equal or higher rank.
     Not,
     /// Unchanged, because the rank is too high for this encoding or the value would be too long.
     NeedsDense,
 }
 
 /// Raises a register to `rank` by splitting its run. Fails if the runs end before the register.
-pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<RaiseOutcome, CommandError> {
+pub(super) fn raise(
+    value: &mut Vec<u8>,
+    register: usize,
+    rank: u8,
+) -> Result<RegisterUpdateOutcome, CommandError> {
     if rank > RANK_MAX {
-        return Ok(RaiseOutcome::NeedsDense);
+        return Ok(RegisterUpdateOutcome::NeedsDense);
     }
     let (mut before, mut at, mut first) = (HEADER_BYTES, HEADER_BYTES, 0);
     let run = loop {
@@ -105,18 +110,18 @@ pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<Ra
         (before, at, first) = (at, at + run.bytes, first + run.registers);
     };
     if run.rank >= rank {
-        return Ok(RaiseOutcome::Not);
+        return Ok(RegisterUpdateOutcome::Not);
     }
     let mut split = Vec::new();
     put(&mut split, run.rank, register - first);
     put(&mut split, rank, 1);
     put(&mut split, run.rank, first + run.registers - register - 1);
     if split.len() > run.bytes && value.len() + split.len() - run.bytes > SPARSE_BYTES_MAX {
-        return Ok(RaiseOutcome::NeedsDense);
+        return Ok(RegisterUpdateOutcome::NeedsDense);
     }
     value.splice(at..at + run.bytes, split);
     merge_runs(value, before);
-    Ok(RaiseOutcome::Done)
+    Ok(RegisterUpdateOutcome::Done)
 }
 
 /// Merges adjacent runs of equal rank, starting at an offset.

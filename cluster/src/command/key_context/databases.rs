@@ -8,8 +8,9 @@ use crate::command::{Args, CommandError};
 use crate::keyspace::database::Database;
 
 impl KeyContext<'_> {
-    /// Returns the client's database. Key arguments already carry its prefix. A command that is logged
-    /// verbatim must derive the database from them, because the log does not record the client.
+    /// Returns the client's selected database. Key arguments already include the database prefix. A command
+    /// that is logged verbatim must derive the database from its keys, because the log does not record the
+    /// client.
     pub fn database(&self) -> Database {
         self.clock.database
     }
@@ -28,7 +29,8 @@ impl KeyContext<'_> {
         self.clock.is_cluster
     }
 
-    /// Flushes one database or all of them. Each caching client gets a single message.
+    /// Flushes one database or all of them. Each client that uses client-side caching receives a single
+    /// invalidation message.
     pub(crate) fn flush(&mut self, database: Option<Database>) {
         for index in 0..PARTITIONS {
             self.partitions.partition(index).tracked.clear();
@@ -36,7 +38,7 @@ impl KeyContext<'_> {
                 Some(database) => self.flush_database(index, database),
                 None => self.flush_partition(index),
             }
-            // Drop the removed keys from the broadcasts.
+            // Exclude the removed keys from broadcast invalidation messages.
             self.partitions.partition(index).tracked.clear();
         }
         self.effects.voids_caches = true;

@@ -27,7 +27,7 @@ pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     Ok(())
 }
 
-/// `SWAPDB database database`: locks all partitions while renaming the keys of both.
+/// `SWAPDB database database`: locks all partitions while moving the keys between the two databases.
 ///
 /// # Errors
 ///

@@ -1,5 +1,5 @@
-//! FLUSHALL and FLUSHDB. They lock all partitions together, so they take effect at a single point in every
-//! slot's order. In both modes, memory is freed after the locks are released.
+//! FLUSHALL and FLUSHDB. Both lock all partitions at once, so the flush is atomic across all slots. With
+//! either `SYNC` or `ASYNC`, memory is freed after the locks are released.
 
 use crate::command::{Args, CommandError, KeyContext, Reply};
 

@@ -64,8 +64,8 @@ pub const COMMANDS: &[KeysCommand] = &[
     GENERIC.row("move", 3, WRITE | FAST, ONE_KEY, "1.0.0", "Moves a key to another database.", databases::move_key),
 ];
 
-/// Returns true if a request accesses keys in its slot beyond those in its arguments. It cannot run while the
-/// slot is split across two nodes.
+/// Returns true if a request accesses keys in its slot that are not listed in its arguments. These requests
+/// cannot run while the slot is split across two nodes.
 pub fn needs_whole_slot(spec: &CommandSpec, args: &Args<'_>) -> bool {
     match spec.name {
         "move" => true,
@@ -74,7 +74,7 @@ pub fn needs_whole_slot(spec: &CommandSpec, args: &Args<'_>) -> bool {
     }
 }
 
-/// Returns true if a request reads keys by pattern. In standalone mode, they can be in any slot.
+/// Returns true if a request reads keys by pattern. In standalone mode, the matching keys can be in any slot.
 #[inline]
 pub fn reads_by_pattern(spec: &CommandSpec, args: &Args<'_>) -> bool {
     spec.has(KEY_PATTERNS) && sort::pattern_option(args).is_some()

@@ -5,8 +5,8 @@
 //! returns every key that exists for the entire scan, however the tables grow or shrink, and never returns a
 //! key twice.
 //!
-//! The cursor holds the slot (14 bits) and the position in that order (39 bits), so a JavaScript float can
-//! represent it exactly.
+//! The cursor encodes the slot (14 bits) and the position in the slot's hash order (39 bits), so a JavaScript
+//! number can represent it exactly.
 
 use shared::limits::{INVALIDATION_KEYS_PER_STEP, PARTITIONS, SLOTS};
 use shared::slot::Slot;
@@ -23,11 +23,12 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// Default COUNT for SCAN.
 const COUNT_DEFAULT: usize = 10;
 
-/// Number of expired or other-database keys RANDOMKEY can draw before falling back to a full scan.
+/// Maximum number of times RANDOMKEY can pick a key that is expired or in another database before falling
+/// back to a full scan.
 const RANDOM_TRIES: usize = 64;
 
-/// Number of keys from other databases that count as one toward COUNT. This lets a small database next to a
-/// large one be scanned in a few short calls.
+/// Number of skipped keys from other databases that count as one key toward COUNT. This lets a small database
+/// be scanned in a few short calls, even if another database is large.
 const FOREIGN_KEYS_PER_COUNT: usize = 64;
 
 /// Key filter for SCAN and KEYS.
@@ -119,8 +120,9 @@ fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn
     0
 }
 
-/// Calls `visit` on entries in one leaf of a slot, subtracting its result from `left`. Stops at 0, but never
-/// between entries with the same scan position. Returns the next position in the slot.
+/// Calls `visit` on the entries in one leaf of a slot, subtracting each return value from `left`. Stops when
+/// `left` reaches 0, but never between entries with the same scan position. Returns the next position in the
+/// slot.
 fn scan_leaf(
     partition: &Partition,
     slot: Slot,
@@ -144,7 +146,8 @@ fn scan_leaf(
 /// match. Replies with the next cursor and the numbers of keys scanned and removed. Iteration starts and ends
 /// at cursor 0.
 ///
-/// Key order differs per process. The cursor records which order, so a new slot owner restarts.
+/// Key order differs between processes. The cursor identifies the ordering it was created with, so the scan
+/// restarts if the slot changes owners.
 ///
 /// # Errors
 ///

@@ -15,17 +15,18 @@ use crate::keyspace::value::{Collection, Hash, List, Set, SortedSet};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Elements per STORE effect, since logged requests have an argument limit.
+/// Maximum number of elements per command logged for STORE, since the number of arguments in a logged request
+/// is limited.
 const ELEMENTS_PER_EFFECT: usize = 1_024;
 
-/// Memory limit in bytes for a request's weights, and for its result. Patterns can refer to one large value
-/// many times.
+/// Memory limit in bytes for a request's sort keys, and for its result. Patterns can refer to the same large
+/// value many times.
 const VALUES_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
 /// The GET pattern for the element itself.
 const ITSELF: &[u8] = b"#";
 
-/// A weight or result item. `None` if the pattern resolves to no value.
+/// A sort key or result item. `None` if the pattern does not resolve to a value.
 type Value<'a> = Option<Cow<'a, [u8]>>;
 
 /// A SORT option.
@@ -277,7 +278,7 @@ fn look_up(
     value.map(<[u8]>::to_vec)
 }
 
-/// Parses a weight. An empty string is 0.
+/// Parses a numeric sort key. An empty string is treated as 0.
 fn score(weight: &[u8]) -> Result<f64> {
     let score = if weight.is_empty() { Some(0.0) } else { float::parse(weight.trim_ascii_start()) };
     score.ok_or(CommandError::text("ERR One or more scores can't be converted into double"))

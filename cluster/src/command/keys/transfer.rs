@@ -160,7 +160,8 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         (None, Some(idle_s), _) => clock::idle_since(idle_s, now),
         _ => context.clock(),
     };
-    // The log uses only our native format. A corrupt client payload must never be mistaken for it.
+    // The log only contains dumps in our native format. A corrupt client payload must never be mistaken for a
+    // native dump.
     let (entry, logged) = if now != 0 && rdb::looks_like_payload(args.at(3)) {
         let entry = rdb::restore(key, args.at(3), deadline, clock).map_err(restore_error)?;
         let mut logged = Vec::new();

@@ -35,7 +35,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     LIST.row("rpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the tail of a list.", rpop),
     LIST.row("llen", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the length of a list.", llen),
     LIST.row("lindex", 3, READ, ONE_KEY, "1.0.0", "Returns the element at an index of a list.", lindex),
-    LIST.row("lrange", 4, READ, ONE_KEY, "1.0.0", "Returns a range of elements of a list.", lrange),
+    LIST.row("lrange", 4, READ, ONE_KEY, "1.0.0", "Returns a range of list elements.", lrange),
     LIST.row("lset", 4, WRITE | DENY_OOM, ONE_KEY, "1.0.0", "Replaces the element at an index of a list.", lset),
     LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "2.2.0", "Inserts an element before or after another.", linsert),
     LIST.row("lrem", 4, WRITE, ONE_KEY, "1.0.0", "Removes matching elements from a list.", lrem),

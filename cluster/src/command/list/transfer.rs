@@ -38,7 +38,7 @@ const fn end_name(end: ListEnd) -> &'static [u8] {
     }
 }
 
-/// Moves one element and replies with it. Returns false, without a reply, if there is none.
+/// Moves one element and replies with it. Returns false without replying if the source list is empty.
 fn move_one(
     context: &mut KeyContext<'_>,
     (source, destination): (&[u8], &[u8]),

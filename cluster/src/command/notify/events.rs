@@ -29,7 +29,7 @@ impl KeyspaceEvent {
     pub(crate) const FIELD_DEADLINE: KeyspaceEvent = event(Class::Hash, "hexpire");
     pub(crate) const FIELDS_PERSIST: KeyspaceEvent = event(Class::Hash, "hpersist");
     pub(crate) const FIELDS_EXPIRED: KeyspaceEvent = event(Class::Expired, "hexpired");
-    /// A command set a field expiry in the past.
+    /// The event published when a command sets a field expiry in the past.
     pub(crate) const FIELDS_TOO_LATE: KeyspaceEvent = event(Class::Hash, "hexpired");
 
     /// Creates a stream event.
@@ -120,8 +120,8 @@ const STORES: &[(&str, KeyspaceEvent)] = &[
     ("zunionstore", event(Class::SortedSet, "zunionstore")),
 ];
 
-/// Returns a command's events for a key it changed. `left` is the key's expiry, or `None` if the key no
-/// longer exists.
+/// Returns the events that a command generates for a key it changed. `left` is the key's expiry, or `None` if
+/// the key no longer exists.
 pub(super) fn for_command(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec<KeyspaceEvent> {
     let name = args.at(0).to_ascii_lowercase();
     let name = std::str::from_utf8(&name).unwrap_or_default();

@@ -34,7 +34,7 @@ pub(crate) enum KeyEffect {
     Event(KeyspaceEvent),
 }
 
-/// A command's effects on keys, in order.
+/// The keys that a command affected, in order, each with its [`KeyEffect`].
 #[derive(Default)]
 pub(crate) struct TouchedKeys(Vec<(Slot, Box<[u8]>, KeyEffect)>);
 
@@ -88,8 +88,8 @@ impl KeyspaceEvents {
     }
 }
 
-/// Converts a command's effects to events. Called after the command finishes and any emptied values are
-/// removed.
+/// Converts a command's key changes to keyspace events. Called after the command has finished and empty
+/// collections have been removed.
 #[cold]
 pub(crate) fn record_events(
     locks: &mut (dyn Partitions + '_),

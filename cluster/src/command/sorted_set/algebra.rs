@@ -238,8 +238,8 @@ fn difference(
     });
     for at in query.keys.clone().skip(1) {
         let other = Input::find(context, args.at(at))?;
-        // Rebuild the set so its encoding suits the remaining members. The removed ones may have needed a
-        // larger one.
+        // Rebuild the set so that its encoding suits the remaining members. The removed members may have
+        // required a less compact encoding.
         let mut rest = SortedSet::new();
         for entry in left.iter().filter(|entry| other.score(entry.member).is_none()) {
             rest.insert(entry.member, entry.score);

@@ -22,7 +22,8 @@ struct Query<'a> {
     bounds: Bounds<'a>,
     reverse: bool,
     with_scores: bool,
-    /// Members to skip (negative: all) and maximum members to return (negative: no limit).
+    /// The `LIMIT` offset and count. A negative offset skips all members, and a negative count means no
+    /// limit.
     limit: Option<(i64, i64)>,
 }
 

@@ -1,6 +1,7 @@
 //! XADD and XTRIM.
 //!
-//! `*`, `~` and the clock are resolved before logging, to the new entry's ID and the length after trimming.
+//! Nondeterministic inputs (`*`, `~` and the clock) are resolved before logging, so the log records the new
+//! entry's actual ID and the length after trimming.
 
 use super::{CommandResult, INVALID_ID, id, reply_id};
 use crate::command::notify::KeyspaceEvent;
@@ -10,7 +11,8 @@ use crate::keyspace::value::stream::id::parse_decimal;
 use crate::keyspace::value::stream::{StreamId, TrimStrategy};
 use shared::limits::{STREAM_BLOCK_ENTRIES_MAX, STREAM_ENTRY_BYTES_MAX};
 
-/// Maximum entries removed by an approximate trim without LIMIT: 100 blocks, as in Redis.
+/// Maximum number of entries removed by an approximate trim without LIMIT. As in Redis, this is 100 blocks'
+/// worth.
 const APPROXIMATE_LIMIT: u64 = 100 * STREAM_BLOCK_ENTRIES_MAX as u64;
 
 /// Options for trimming a stream.
@@ -18,7 +20,7 @@ const APPROXIMATE_LIMIT: u64 = 100 * STREAM_BLOCK_ENTRIES_MAX as u64;
 struct Trim {
     keep: TrimStrategy,
     approximate: bool,
-    /// Maximum entries to remove; 0 means no limit.
+    /// Maximum number of entries to remove; 0 means no limit.
     limit: u64,
 }
 

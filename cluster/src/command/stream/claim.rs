@@ -10,7 +10,7 @@ use crate::keyspace::value::stream::StreamId;
 /// Default COUNT for XAUTOCLAIM.
 const AUTOCLAIM_ENTRIES: usize = 100;
 
-/// Pending entries that XAUTOCLAIM scans per entry requested.
+/// Number of pending entries that XAUTOCLAIM scans for each entry requested.
 const ATTEMPTS_PER_ENTRY: usize = 10;
 
 /// Maximum COUNT for XAUTOCLAIM, as in Redis.
@@ -46,7 +46,7 @@ impl Options {
                     |_| CommandError::owned(format!("ERR Invalid {name} option argument for XCLAIM"));
                 args.int(at + 1).map(|number| u64::try_from(number).ok()).map_err(invalid)
             };
-            // An impossible time is not an error, because the client's clock may be skewed.
+            // An out-of-range timestamp is not an error, because the client's clock may be skewed.
             if args.is(at, "force") {
                 options.forces = true;
             } else if args.is(at, "justid") {
@@ -56,7 +56,7 @@ impl Options {
                     number("IDLE")?.and_then(|ms| now_ms.checked_sub(ms)).unwrap_or(now_ms);
                 at += 1;
             } else if takes("time") {
-                // Replay has no clock to compare with.
+                // During log replay, there is no current time to compare against.
                 let time = number("TIME")?.filter(|ms| *ms <= now_ms || now_ms == 0);
                 options.delivered_ms = time.unwrap_or(now_ms);
                 at += 1;

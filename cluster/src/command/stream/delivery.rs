@@ -1,7 +1,7 @@
-//! Deliveries: the effects of XREADGROUP, XCLAIM and XAUTOCLAIM on a group.
+//! Deliveries: the changes that XREADGROUP, XCLAIM and XAUTOCLAIM make to a consumer group.
 //!
-//! These commands depend on the clock, so each computes its result first, then applies and logs it. It is
-//! logged as `XDELIVERED`, which clients cannot call:
+//! These commands depend on the clock, so each one computes its result first, then applies and logs it. The
+//! result is logged as the internal command `XDELIVERED`, which clients cannot call:
 //!
 //! ```text
 //! XDELIVERED key group consumer seen-ms active-ms last-id entries-read delivered-ms [id deliveries]…
@@ -18,7 +18,8 @@ use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::id::parse_decimal;
 use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 
-/// Maximum entries per logged request. Replay enforces the same argument limit as for clients.
+/// Maximum number of entries per logged request. Replayed requests have the same argument limit as client
+/// requests.
 const LOGGED_ENTRIES_MAX: usize = 1_000;
 
 /// Number of `XDELIVERED` arguments before the entries.
@@ -62,7 +63,7 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Applies and logs the result. An attempt that only shows the consumer is alive is not logged, so
+    /// Applies and logs the result. Nothing is logged if only the consumer's last-seen time changed, so
     /// polling causes no disk writes.
     pub(super) fn commit(&self, context: &mut KeyContext<'_>) -> CommandResult {
         if !self.apply(context)? {

@@ -66,7 +66,7 @@ fn options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), Command
     Ok((makes_stream, entries_read))
 }
 
-/// Returns the request's stream, provided it has the group.
+/// Returns the stream named in the request, provided that the consumer group exists.
 fn stream_with_group<'c>(
     context: &'c mut KeyContext<'_>,
     args: Args<'_>,

@@ -45,7 +45,8 @@ fn stream(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     let full = parse_full(args)?;
     reply.map(if full.is_some() { 9 } else { 10 });
     let keys = stream.blocks() as u64;
-    // Redis reports radix tree nodes here. For our ring of blocks, add one for the head.
+    // Redis reports the number of radix tree nodes here. We use a ring of blocks instead, so report the block
+    // count plus one for the head.
     for (name, value) in [("length", stream.len()), ("radix-tree-keys", keys), ("radix-tree-nodes", keys + 1)]
     {
         reply.bulk(name.as_bytes());
@@ -174,7 +175,7 @@ fn reply_full_group(
     }
 }
 
-/// Starts a map of `fields` fields and writes the first, the name.
+/// Starts a map with `fields` fields and writes the name as the first field.
 fn begin_named_map(name: &[u8], fields: usize, reply: &mut Reply<'_>) {
     reply.map(fields);
     reply.bulk(b"name");

@@ -53,12 +53,13 @@ pub const COMMANDS: &[KeysCommand] = &[
     STREAM.row("xautoclaim", -6, WRITE | FAST, ONE_KEY, "6.2.0", "Transfers idle pending entries to another consumer.", claim::xautoclaim),
 ];
 
-/// A log-only command.
+/// An internal command that appears only in the log.
 #[rustfmt::skip]
 pub(super) static DELIVERED: KeysCommand =
     STREAM.row("xdelivered", -9, WRITE, ONE_KEY, "", "Applies the result of a read or claim.", delivery::xdelivered);
 
-/// Returns true if a request is exempt from its row's [`DENY_OOM`]. XGROUP subcommands share one row.
+/// Returns true if a request is exempt from its command's [`DENY_OOM`] flag. Needed because all XGROUP
+/// subcommands share one command table entry.
 #[cold]
 pub fn is_oom_exempt(args: &Args<'_>) -> bool {
     args.is(0, "xgroup") && !args.is(1, "create") && !args.is(1, "createconsumer")
@@ -72,7 +73,8 @@ fn id(args: Args<'_>, at: usize, missing: u64) -> Result<StreamId, CommandError>
     args.get(at).and_then(|text| StreamId::parse(text, missing)).ok_or(INVALID_ID)
 }
 
-/// Returns a stream and one of its groups. `ending` is the error suffix if either is missing.
+/// Returns a stream and one of its consumer groups. If either is missing, `ending` is appended to the error
+/// message.
 fn find_group<'c>(
     context: &'c mut KeyContext<'_>,
     key: &[u8],
@@ -126,7 +128,7 @@ fn reply_id(id: StreamId, reply: &mut Reply<'_>) {
     reply.bulk(id.format_into(&mut text));
 }
 
-/// Replies with entries whose count is unknown until all have been read.
+/// Replies with an array of entries whose length is not known in advance.
 fn reply_entries<'s>(entries: impl Iterator<Item = StreamEntry<'s>>, reply: &mut Reply<'_>) {
     let entries: Vec<StreamEntry<'s>> = entries.collect();
     reply.array(entries.len());

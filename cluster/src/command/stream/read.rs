@@ -74,7 +74,7 @@ pub(super) fn xrevrange(
 
 /// Arguments of XREAD and XREADGROUP.
 pub(super) struct StreamReadQuery {
-    /// Maximum entries per stream; 0 means no limit.
+    /// Maximum number of entries per stream; 0 means no limit.
     count: usize,
     /// `None` if non-blocking. Otherwise the timeout in milliseconds, where `None` means forever.
     pub(super) block: Option<Option<u64>>,
@@ -84,7 +84,7 @@ pub(super) struct StreamReadQuery {
     pub(super) streams: usize,
     /// Index of the group name. The consumer name follows.
     pub(super) group: Option<usize>,
-    /// False with NOACK.
+    /// False if NOACK was specified.
     pub(super) acknowledges: bool,
 }
 
@@ -137,7 +137,7 @@ impl StreamReadQuery {
         self.first..self.first + self.streams
     }
 
-    /// Returns the maximum entries per stream.
+    /// Returns the maximum number of entries per stream.
     pub(super) fn max_entries(&self) -> usize {
         if self.count == 0 { usize::MAX } else { self.count }
     }
@@ -230,8 +230,8 @@ pub(super) fn reply_stream_key(key: &[u8], reply: &mut Reply<'_>) {
     reply.key(key);
 }
 
-/// Blocks for new entries. Each `$` is replaced with a concrete ID, because it means the last ID when the
-/// command arrived.
+/// Blocks until new entries arrive. Each `$` is replaced with a concrete ID, because `$` refers to the last
+/// ID at the time the command was received.
 fn wait(
     context: &mut KeyContext<'_>,
     args: Args<'_>,

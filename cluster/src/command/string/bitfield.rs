@@ -69,7 +69,8 @@ pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on a malformed or write operation.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails if an operation is malformed or is
+/// not read-only.
 pub fn bitfield_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     if operations.iter().any(|operation| operation.change.is_some()) {

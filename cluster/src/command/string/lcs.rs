@@ -7,7 +7,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// Maximum table size in cells. Larger inputs are rejected, because they would hold the lock for seconds.
 const CELLS_MAX: usize = 32 * 1024 * 1024;
 
-/// A common run, as inclusive ranges in both strings.
+/// A contiguous match between the two strings, as an inclusive range in each.
 struct CommonRun {
     a: (usize, usize),
     b: (usize, usize),
@@ -72,7 +72,7 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-/// Returns the subsequence and its runs, last to first.
+/// Returns the longest common subsequence and its matching ranges, listed in reverse order.
 fn longest_common_subsequence(a: &[u8], b: &[u8]) -> (Vec<u8>, Vec<CommonRun>) {
     let width = b.len() + 1;
     let mut table = vec![0_u32; (a.len() + 1) * width];

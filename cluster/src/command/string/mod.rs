@@ -47,7 +47,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     STRING.row("getex", -2, WRITE | FAST, ONE_KEY, "6.2.0", "Returns the value of a key and sets its expiration time.", get::getex),
     STRING.row("delifeq", 3, WRITE | FAST, ONE_KEY, "9.0.0", "Removes a key if its value matches the given string.", condition::delifeq),
     STRING.row("delex", -2, WRITE | FAST, ONE_KEY, "8.4.0", "Removes a key if its value meets a condition.", condition::delex),
-    STRING.row("digest", 2, READ, ONE_KEY, "8.4.0", "Returns a hash of the value of a key.", condition::digest),
+    STRING.row("digest", 2, READ, ONE_KEY, "8.4.0", "Returns a hash of a key's value.", condition::digest),
     STRING.row("mget", -2, READ | FAST, ALL_KEYS, "1.0.0", "Returns the values of several keys.", multi_key::mget),
     STRING.row("mset", -3, SETS, PAIRS, "1.0.1", "Sets multiple keys.", multi_key::mset),
     STRING.row("msetnx", -3, SETS, PAIRS, "1.0.1", "Sets multiple keys if none of them exist.", multi_key::msetnx),

@@ -1,4 +1,4 @@
-//! Candidacy: a copy requests votes, and becomes primary once it has a majority.
+//! The candidate role: a replica requests votes, and becomes primary once it has a majority.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +10,13 @@ use shared::node_id::NodeId;
 use super::shard_votes;
 use crate::engine::message::{Message, Vote, VoteRequest};
 use crate::engine::{Effect, Engine};
-use crate::topology::{CopyId, Health, InSyncSet, Member, Moment, PrimaryState, Terms};
+use crate::topology::{CopyId, Health, InSyncSet, Member, MonotonicTime, PrimaryState, ShardTerms};
 
-/// Node timeout divisor for a candidate's delay per copy with a longer log or better priority.
+/// A candidate delays its election by 1/N of the node timeout for each replica with a longer log or better
+/// priority.
 const HEAD_STARTS: u64 = 5;
-/// Node timeout divisor for the maximum jitter, which keeps equally ranked copies from starting
-/// simultaneously.
+/// The maximum election jitter is 1/N of the node timeout. Jitter keeps equally ranked replicas from starting
+/// elections simultaneously.
 const JITTERS: u64 = 10;
 /// Election timeout, in node timeouts. The candidate then gives up and retries.
 const VOTE_TIMEOUTS: u64 = 2;
@@ -27,21 +28,21 @@ const ASK_AGAIN_MS: u64 = 50;
 #[derive(Debug)]
 pub(super) struct Candidacy {
     epoch: Epoch,
-    since: Moment,
-    asked: Moment,
+    since: MonotonicTime,
+    asked: MonotonicTime,
     /// The votes received so far, by voter.
     votes: BTreeMap<NodeId, Vote>,
 }
 
 impl Engine {
-    /// The member whose slots this copy would take over, if an election is due because its primary has failed
-    /// or reports that it is not serving.
-    fn member_to_replace(&self, now: Moment) -> Option<&Member> {
+    /// The member whose slots this node would take over. `None` unless an election is needed because the
+    /// primary has failed or reports that it is not serving.
+    fn member_to_replace(&self, now: MonotonicTime) -> Option<&Member> {
         let me = self.topology.me();
         let timeout = self.settings.node_timeout_ms;
         let Some(primary) = self.topology.my_primary() else {
-            // If this node resigned and its successor did not take over, only an election makes it primary
-            // again.
+            // If this node stepped down and its successor did not take over, it must win an election to
+            // become primary again.
             let resigned = self.topology.primary_state.as_ref().is_some_and(|state| state.resigned);
             let waited = now.since(self.failover.resigned_at) > VOTE_TIMEOUTS * timeout;
             return (me.primary.is_none() && resigned && waited).then_some(me);
@@ -54,7 +55,7 @@ impl Engine {
         vacant.then_some(primary)
     }
 
-    /// True if this copy has all saved writes, as far as it knows. Otherwise it would get no votes.
+    /// True if local state indicates that this node has all saved writes. Voters would reject it otherwise.
     pub(super) fn is_electable(&self) -> bool {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let held = |copy: CopyId| {
@@ -72,21 +73,22 @@ impl Engine {
     }
 
     /// Starts an election when due, retries vote requests, and gives up on timeout.
-    pub(crate) fn update_candidacy(&mut self, now: Moment, rng: &mut Rng) {
+    pub(crate) fn update_candidacy(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let before = self.candidate_epoch();
         self.start_or_end_candidacy(now, rng);
         if before > self.candidate_epoch() {
-            // Our voters make no promises to the primary until they learn we withdrew.
+            // Nodes that voted for us will not grant the primary a lease until they are notified that we
+            // withdrew.
             self.send_heartbeat_to_voters(now, rng);
         }
     }
 
-    /// The epoch in which this copy is a candidate, or 0 if it is not one.
+    /// The epoch of this node's current election, or 0 if it is not a candidate.
     pub(crate) fn candidate_epoch(&self) -> Epoch {
         self.failover.candidacy.as_ref().map(|candidacy| candidacy.epoch).unwrap_or_default()
     }
 
-    fn start_or_end_candidacy(&mut self, now: Moment, rng: &mut Rng) {
+    fn start_or_end_candidacy(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let is_vacant = self.member_to_replace(now).is_some();
         if !is_vacant || !self.is_electable() {
             self.failover.candidate_at = None;
@@ -100,8 +102,8 @@ impl Engine {
         if self.failover.candidacy.as_ref().is_some_and(|candidacy| now.since(candidacy.since) > timeout) {
             tracing::warn!("election timed out; retrying with a new epoch");
             self.failover.candidacy = None;
-            // Candidates from two shards can block each other: a voter that voted for both cannot be counted
-            // together with either shard's primary.
+            // Candidates from two shards can block each other: a node that voted for both cannot form a
+            // quorum with either shard's primary.
             self.failover.candidate_at = Some(now.after(rng.below(self.settings.node_timeout_ms)));
         }
         if let Some(candidacy) = &mut self.failover.candidacy {
@@ -122,9 +124,9 @@ impl Engine {
         }
     }
 
-    /// When this copy should start an election. Copies with longer logs go first, then those with a lower
-    /// priority number.
-    fn election_start_time(&self, now: Moment, rng: &mut Rng) -> Moment {
+    /// Returns when this node should start an election. Replicas with longer logs start first, with ties
+    /// going to the lower priority number.
+    fn election_start_time(&self, now: MonotonicTime, rng: &mut Rng) -> MonotonicTime {
         let me = self.topology.me();
         let recorded = self.topology.shard(me.shard).and_then(|shard| shard.recorded.as_ref());
         let electable = |member: &&Member| {
@@ -143,7 +145,7 @@ impl Engine {
         now.after(rank * timeout / HEAD_STARTS + jitter)
     }
 
-    fn become_candidate(&mut self, now: Moment) {
+    fn become_candidate(&mut self, now: MonotonicTime) {
         let epoch = Epoch(self.topology.highest_epoch().next().0.min(EPOCH_MAX));
         self.topology.current_epoch = epoch;
         self.mark_changed();
@@ -158,10 +160,10 @@ impl Engine {
         self.request_votes(candidacy.epoch);
     }
 
-    /// Queries the voters for the in-sync set, when the shard needs a primary but this copy does not know it
-    /// is in sync. Voters may have newer information: they reject a request in an old epoch and reply with
-    /// their recorded set.
-    fn query_in_sync_set(&mut self, now: Moment) {
+    /// Queries the voters for the in-sync set when the shard needs a primary but this node has no record of
+    /// being in sync. Voters may have a newer set, which they send back when rejecting a request with an old
+    /// epoch.
+    fn query_in_sync_set(&mut self, now: MonotonicTime) {
         if now.since(self.failover.asked_in_sync) >= self.settings.node_timeout_ms {
             self.failover.asked_in_sync = now;
             self.request_votes(Epoch::default());
@@ -187,8 +189,8 @@ impl Engine {
         }
     }
 
-    /// The latest in-sync set known to this copy. A resigned primary takes it from its own state. A newly
-    /// elected voter may not have it yet, and must not be sent an older one.
+    /// The latest in-sync set known to this node. A primary that has stepped down uses the set from its own
+    /// state, because a newly elected voter may not have that set yet and must not be sent an older one.
     pub(super) fn latest_in_sync_set(&self) -> Option<&InSyncSet> {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let state = self.topology.primary_state.as_ref();
@@ -201,8 +203,8 @@ impl Engine {
         self.topology.primary_state.as_ref().filter(|state| state.resigned).map(|state| state.term)
     }
 
-    /// Handles a vote for this copy.
-    pub(crate) fn handle_vote(&mut self, sender: NodeId, vote: Vote, now: Moment, rng: &mut Rng) {
+    /// Handles a vote for this node.
+    pub(crate) fn handle_vote(&mut self, sender: NodeId, vote: Vote, now: MonotonicTime, rng: &mut Rng) {
         if vote.shard != self.my_shard() || !self.voters().contains(&sender) {
             return;
         }
@@ -215,15 +217,15 @@ impl Engine {
         }
     }
 
-    /// Counts the votes, and becomes primary if a majority has voted for this copy.
-    fn count_votes(&mut self, now: Moment) -> bool {
+    /// Counts the votes, and promotes this node to primary if it has a majority.
+    fn count_votes(&mut self, now: MonotonicTime) -> bool {
         let (needed, voters) = (self.topology.majority(), self.voters());
         let Some(Candidacy { epoch, votes, .. }) = &self.failover.candidacy else { return false };
-        // Ignore votes from former voters. Their successors may also vote, and are not bound by their
-        // promises.
+        // Ignore votes from nodes that are no longer voters. Their successors may also vote, and are not
+        // bound by leases that the former voters granted.
         let votes_of_voters = votes.iter().filter(|(voter, _)| voters.contains(voter));
         let terms = |vote: &Vote| shard_votes::terms(vote.others.iter().map(|(id, shard)| (*id, shard)));
-        let known: Vec<(NodeId, Terms)> =
+        let known: Vec<(NodeId, ShardTerms)> =
             votes_of_voters.map(|(voter, vote)| (*voter, terms(vote))).collect();
         if self.compatible_voters(known.iter().map(|(voter, terms)| (*voter, terms))).len() < needed {
             return false;
@@ -237,7 +239,7 @@ impl Engine {
     }
 
     /// Becomes primary for a term, keeping the current log and taking over the old primary's slots.
-    pub(super) fn become_primary(&mut self, epoch: Epoch, voted: BTreeSet<CopyId>, now: Moment) {
+    pub(super) fn become_primary(&mut self, epoch: Epoch, voted: BTreeSet<CopyId>, now: MonotonicTime) {
         let (id, store, shard) = (self.topology.my_id(), self.failover.log.store, self.my_shard());
         let slots = self.topology.my_primary().map(|primary| self.topology.confirmed_slots(primary));
         self.topology.primary_state = Some(PrimaryState::new(epoch, id, store, voted));

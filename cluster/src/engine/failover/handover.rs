@@ -10,7 +10,7 @@ use shared::node_id::NodeId;
 
 use crate::engine::message::Message;
 use crate::engine::{Effect, Engine};
-use crate::topology::{CopyId, Member, Moment, PrimaryState};
+use crate::topology::{CopyId, Member, MonotonicTime, PrimaryState};
 
 /// Handover timeout in milliseconds (Redis's `CLUSTER_MF_TIMEOUT`).
 pub const HANDOVER_MS: u64 = 5_000;
@@ -18,7 +18,7 @@ pub const HANDOVER_MS: u64 = 5_000;
 /// A manual failover in progress on this replica.
 #[derive(Debug)]
 pub(super) struct ManualFailover {
-    until: Moment,
+    until: MonotonicTime,
     step: HandoverPhase,
 }
 
@@ -28,7 +28,7 @@ enum HandoverPhase {
     Asks(NodeId),
     /// The primary has resigned from this term.
     Resigned(Epoch),
-    /// The replica bypasses the primary.
+    /// The replica starts an election without coordinating with the primary.
     Forced,
 }
 
@@ -49,7 +49,7 @@ impl ManualFailover {
 pub enum FailoverMode {
     /// The primary hands over. No write is lost.
     HandOver,
-    /// A majority votes, whether or not the primary responds. No saved write is lost.
+    /// The replica is elected by a majority, whether or not the primary responds. No saved write is lost.
     Force,
     /// The replica takes over unilaterally. Saved writes may be lost.
     TakeOver,
@@ -61,7 +61,7 @@ pub enum FailoverError {
     /// This node is an active primary.
     #[error("You should send CLUSTER FAILOVER to a replica")]
     NotAReplica,
-    /// This replica does not know its primary.
+    /// This replica's primary is unknown.
     #[error("I'm a replica but my master is unknown to me")]
     NoPrimary,
     /// The primary is unreachable, so it cannot hand over.
@@ -86,10 +86,15 @@ impl Engine {
     ///
     /// # Errors
     /// This node is not a replica that could take over in this mode.
-    pub fn fail_over(&mut self, mode: FailoverMode, now: Moment, rng: &mut Rng) -> Result<(), FailoverError> {
+    pub fn fail_over(
+        &mut self,
+        mode: FailoverMode,
+        now: MonotonicTime,
+        rng: &mut Rng,
+    ) -> Result<(), FailoverError> {
         if self.topology.me().primary.is_none() {
-            // A primary that came back without its log can serve again. The administrator accepts the loss
-            // with TAKEOVER.
+            // TAKEOVER lets a primary that restarted without its log resume serving. By using it, the
+            // administrator accepts the data loss.
             if mode == FailoverMode::TakeOver && self.failover.opened && !self.is_active_primary() {
                 self.take_over(now, rng);
                 return Ok(());
@@ -126,9 +131,9 @@ impl Engine {
         Ok(())
     }
 
-    /// Starts an election even though no node has failed. The primary is behind this replica in the same
-    /// term, so it has lost data.
-    pub fn handle_primary_behind(&mut self, now: Moment, rng: &mut Rng) {
+    /// Starts an election even though no node has failed. Called when the primary is behind this replica in
+    /// the same term, which means that the primary has lost data.
+    pub fn handle_primary_behind(&mut self, now: MonotonicTime, rng: &mut Rng) {
         if self.failover.manual.is_none() && self.is_electable() && self.settings.replica_priority > 0 {
             tracing::warn!("the primary lost data that this replica has; starting an election");
             let until = now.after(HANDOVER_MS.max(4 * self.settings.node_timeout_ms));
@@ -137,22 +142,22 @@ impl Engine {
         }
     }
 
-    /// Resigns so that a replica can take over. The replica was in sync in this primary's term and is ahead
-    /// of it, so the local log has lost data.
-    pub fn handle_replica_ahead(&mut self, copy: CopyId, log_term: Epoch, now: Moment) {
+    /// Steps down so that a replica can take over. Called when a replica that was in sync during this term is
+    /// ahead of this primary, which means that the local log has lost data.
+    pub fn handle_replica_ahead(&mut self, copy: CopyId, log_term: Epoch, now: MonotonicTime) {
         let me = self.topology.my_id();
         let counts = |state: &PrimaryState| {
             state.term == log_term
                 && (state.committed.copies.contains(&copy) || state.required_copies(me).contains(&copy))
         };
         if self.is_active_primary() && self.topology.primary_state.as_ref().is_some_and(counts) {
-            tracing::warn!(replica = %copy.node, "the log is behind a replica's; stepping down");
+            tracing::warn!(replica = %copy.node, "a replica is ahead of this primary; stepping down");
             self.resign(now);
         }
     }
 
-    /// Resigns. Only an election makes this node an active primary again.
-    pub(super) fn resign(&mut self, now: Moment) {
+    /// Steps down as primary. This node must win an election to become an active primary again.
+    pub(super) fn resign(&mut self, now: MonotonicTime) {
         let Some(state) = &mut self.topology.primary_state else { return };
         state.resigned = true;
         self.failover.resigned_at = now;
@@ -162,7 +167,7 @@ impl Engine {
     }
 
     /// Becomes primary in a new epoch without a vote.
-    fn take_over(&mut self, now: Moment, rng: &mut Rng) {
+    fn take_over(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let epoch = Epoch(self.topology.highest_epoch().next().0.min(EPOCH_MAX));
         tracing::warn!(%epoch, "CLUSTER FAILOVER TAKEOVER: taking over without a vote");
         self.become_primary(epoch, BTreeSet::new(), now);
@@ -170,7 +175,7 @@ impl Engine {
     }
 
     /// Retries the handover request, and aborts the manual failover on timeout.
-    pub(super) fn tick_manual_failover(&mut self, now: Moment) {
+    pub(super) fn tick_manual_failover(&mut self, now: MonotonicTime) {
         let Some(manual) = &self.failover.manual else { return };
         if now >= manual.until {
             tracing::warn!("CLUSTER FAILOVER timed out");
@@ -182,7 +187,7 @@ impl Engine {
     }
 
     /// Handles a replica's handover request and pauses writes.
-    pub(crate) fn handle_handover_request(&mut self, sender: NodeId, now: Moment) {
+    pub(crate) fn handle_handover_request(&mut self, sender: NodeId, now: MonotonicTime) {
         if let Some(term) =
             self.topology.primary_state.as_ref().filter(|state| state.resigned).map(|state| state.term)
         {
@@ -216,9 +221,10 @@ impl Engine {
         self.failover.log.followers.iter().any(|follower| follower.copy.node == node && follower.caught_up)
     }
 
-    /// Resigns once the replica has caught up, and notifies it once it also has the final writes. No write
-    /// can slip in: the request path stops accepting writes before the offsets are compared again.
-    pub(super) fn tick_handover(&mut self, now: Moment) {
+    /// Steps down once the replica has caught up, then notifies the replica after it has received any final
+    /// writes. No write can be missed, because this node stops accepting writes before comparing the offsets
+    /// a second time.
+    pub(super) fn tick_handover(&mut self, now: MonotonicTime) {
         let Some((to, until)) = self.failover.handing else { return };
         let resigned = self.topology.primary_state.as_ref().is_some_and(|state| state.resigned);
         if now >= until {
@@ -233,7 +239,13 @@ impl Engine {
     }
 
     /// Handles the primary's resignation in favor of this replica.
-    pub(crate) fn handle_resignation(&mut self, sender: NodeId, term: Epoch, now: Moment, rng: &mut Rng) {
+    pub(crate) fn handle_resignation(
+        &mut self,
+        sender: NodeId,
+        term: Epoch,
+        now: MonotonicTime,
+        rng: &mut Rng,
+    ) {
         let Some(manual) = &mut self.failover.manual else { return };
         if manual.step == HandoverPhase::Asks(sender) {
             manual.step = HandoverPhase::Resigned(term);

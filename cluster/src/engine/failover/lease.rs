@@ -1,8 +1,9 @@
-//! Leases: a primary can serve on its own while a majority has promised not to vote against it.
+//! Leases: a primary can serve requests without coordination as long as a majority has promised not to vote
+//! for a replacement.
 //!
-//! A voter makes this promise in its reply to a ping, for the requested duration (at most one node timeout).
-//! The primary uses a shorter duration, timed from when it sent the ping. Its lease therefore expires before
-//! the promise, unless the clocks drift by more than one eighth.
+//! A voter grants a lease in its reply to a ping, for the requested duration (at most one node timeout). The
+//! primary uses a shorter duration, measured from when it sent the ping. The lease therefore expires on the
+//! primary before it expires on the voter, unless their clocks drift by more than one eighth of the duration.
 
 use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
@@ -10,38 +11,38 @@ use shared::node_id::NodeId;
 
 use crate::engine::message::Heartbeat;
 use crate::engine::{Engine, Message};
-use crate::topology::{Moment, ShardId, Terms};
+use crate::topology::{MonotonicTime, ShardId, ShardTerms};
 
-/// Lease requests per node timeout.
+/// Number of lease requests sent per node timeout.
 const ASKS: u64 = 4;
-/// The primary leaves 1/N of each promise unused, to allow for clock drift.
+/// The primary shortens each lease by 1/N of its duration to allow for clock drift.
 const MARGIN: u64 = 8;
 
-/// A promise made by this voter.
+/// A lease granted by this voter: a promise not to vote to replace a primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Promise {
-    /// The primary that received the promise.
+    /// The primary that holds the lease.
     pub(crate) to: NodeId,
-    /// Its term.
+    /// The term of the primary that holds the lease.
     pub(crate) term: Epoch,
-    /// Expiry of the promise not to vote for another node in its shard.
-    pub(crate) until: Moment,
-    /// New promises are withheld until this time because of a manual failover.
-    pub(crate) withheld_until: Moment,
+    /// When the lease expires. Until then, this voter does not vote for another node in the primary's shard.
+    pub(crate) until: MonotonicTime,
+    /// No new leases are granted until this time, because of a manual failover.
+    pub(crate) withheld_until: MonotonicTime,
 }
 
-/// A promise this primary received from a voter.
+/// A lease that a voter granted to this primary.
 #[derive(Debug, Default)]
 pub(crate) struct LeaseGrant {
-    /// Expiry of the promise on this primary's clock.
-    until: Moment,
-    /// The terms known to the voter.
-    terms: Terms,
+    /// When the lease expires, according to this primary's clock.
+    until: MonotonicTime,
+    /// The per-shard terms reported by the voter.
+    terms: ShardTerms,
 }
 
 impl Promise {
     fn none(shard: ShardId) -> Promise {
-        let never = Moment::default();
+        let never = MonotonicTime::default();
         Promise { to: shard.0, term: Epoch::default(), until: never, withheld_until: never }
     }
 }
@@ -57,23 +58,23 @@ impl Engine {
     }
 
     /// Renews the lease before it expires.
-    pub(super) fn renew_lease(&mut self, now: Moment, rng: &mut Rng) {
+    pub(super) fn renew_lease(&mut self, now: MonotonicTime, rng: &mut Rng) {
         let due = now.since(self.failover.lease_asked) >= self.settings.node_timeout_ms / ASKS;
-        if self.requested_lease_ms() == 0 || !(due || self.failover.lease_asked == Moment::default()) {
+        if self.requested_lease_ms() == 0 || !(due || self.failover.lease_asked == MonotonicTime::default()) {
             return;
         }
         self.failover.lease_asked = now;
         self.send_heartbeat_to_voters(now, rng);
     }
 
-    pub(super) fn send_heartbeat_to_voters(&mut self, now: Moment, rng: &mut Rng) {
+    pub(super) fn send_heartbeat_to_voters(&mut self, now: MonotonicTime, rng: &mut Rng) {
         for voter in self.voters() {
             self.send_heartbeat(voter, now, rng);
         }
     }
 
     /// Handles a voter's reply to our ping.
-    pub(crate) fn handle_lease_grant(&mut self, voter: NodeId, pong: &Heartbeat, now: Moment) {
+    pub(crate) fn handle_lease_grant(&mut self, voter: NodeId, pong: &Heartbeat, now: MonotonicTime) {
         if self.requested_lease_ms() == 0 {
             return;
         }
@@ -85,25 +86,24 @@ impl Engine {
             return;
         }
         let asked = pong.lease_ms.min(self.settings.node_timeout_ms);
-        let until = Moment::from_ms(pong.stamp).after(asked - asked / MARGIN);
+        let until = MonotonicTime::from_ms(pong.stamp).after(asked - asked / MARGIN);
         let believed = self.failover.lease.entry(voter).or_default();
         if until >= believed.until {
             *believed = LeaseGrant { until, terms: pong.terms.clone() };
         }
     }
 
-    /// True if this primary can no longer obtain leases or record sets, because too many voters have since
-    /// voted for another node or know of such a vote. If none of those candidates won, the shard needs an
-    /// election.
+    /// True if this primary can no longer obtain leases or commit in-sync sets, because too many voters have
+    /// cast or recorded a vote to replace it. If no candidate won, the shard needs a new election.
     pub(super) fn is_overruled(&self) -> bool {
         let (voters, needed) = (self.voters(), self.topology.size() / 2);
         let left = voters.iter().filter(|voter| !self.failover.overruled_by.contains(voter)).count();
         self.topology.me().is_voter() && left < needed
     }
 
-    /// The time until which this primary can serve its slots on its own. `None` means indefinitely, because
-    /// there are no voters.
-    pub fn leased_until(&self) -> Option<Moment> {
+    /// The time until which this primary can serve its slots without contacting the voters. `None` means
+    /// indefinitely, because there are no voters.
+    pub fn leased_until(&self) -> Option<MonotonicTime> {
         let needed = self.topology.size() / 2;
         if !self.topology.me().is_voter() || needed == 0 {
             return None;
@@ -117,15 +117,15 @@ impl Engine {
         Some(counted.get(needed - 1).map(|voter| lease[voter].until).unwrap_or_default())
     }
 
-    /// True if this ping requests a promise for a term that this voter considers over.
+    /// True if this ping requests a lease for a term that has ended according to this voter.
     pub(crate) fn has_overruled(&self, ping: &Heartbeat) -> bool {
         let least = self.topology.shard(ping.shard).map(|shard| shard.min_term()).unwrap_or_default();
         ping.lease_ms > 0 && ping.term < least
     }
 
-    /// Decides whether to grant a promise to the primary that sent this ping. Returns its duration in
-    /// milliseconds, or 0 for none.
-    pub(crate) fn grant_promise(&mut self, sender: NodeId, ping: &Heartbeat, now: Moment) -> u64 {
+    /// Decides whether to grant a lease to the primary that sent this ping. Returns the lease duration in
+    /// milliseconds, or 0 if denied.
+    pub(crate) fn grant_promise(&mut self, sender: NodeId, ping: &Heartbeat, now: MonotonicTime) -> u64 {
         let asked = ping.lease_ms.min(self.settings.node_timeout_ms);
         let is_primary = ping.primary.is_none() && ping.serving;
         if asked == 0 || !is_primary || !self.topology.me().is_voter() || ping.shard == self.my_shard() {
@@ -143,46 +143,47 @@ impl Engine {
         asked
     }
 
-    /// True if voting for this candidate would break a promise. Promises to a resigned primary do not count.
+    /// True if voting for this candidate would violate a lease. Leases held by a primary that has stepped
+    /// down are ignored.
     pub(super) fn has_promised_another(
         &self,
         shard: ShardId,
         candidate: NodeId,
         resigned: Option<Epoch>,
-        now: Moment,
+        now: MonotonicTime,
     ) -> bool {
         self.failover.promises.get(&shard).is_some_and(|promise| {
             promise.until > now && promise.to != candidate && resigned != Some(promise.term)
         })
     }
 
-    /// True if this node has an unexpired promise to this primary.
-    pub(crate) fn has_promised(&self, primary: NodeId, now: Moment) -> bool {
+    /// True if the given primary holds an unexpired lease from this node.
+    pub(crate) fn has_promised(&self, primary: NodeId, now: MonotonicTime) -> bool {
         self.failover.promises.values().any(|promise| promise.to == primary && promise.until > now)
     }
 
-    /// Temporarily withholds promises for a shard during a manual failover.
-    pub(super) fn withhold_promises(&mut self, shard: ShardId, now: Moment) {
+    /// Temporarily stops granting leases for a shard during a manual failover.
+    pub(super) fn withhold_promises(&mut self, shard: ShardId, now: MonotonicTime) {
         let until = now.after(2 * self.settings.node_timeout_ms);
         let promise = self.failover.promises.entry(shard).or_insert_with(|| Promise::none(shard));
         promise.withheld_until = until;
     }
 
-    /// Removes promises for shards with no members.
+    /// Removes lease records for shards with no members.
     pub(super) fn prune_promises(&mut self) {
         let topology = &self.topology;
         self.failover.promises.retain(|shard, _| topology.members().any(|member| member.shard == *shard));
     }
 
-    /// Drops all promises this primary has received.
+    /// Discards all leases granted to this primary.
     pub(crate) fn drop_lease(&mut self) {
         self.failover.lease.clear();
         self.failover.overruled_by.clear();
-        self.failover.lease_asked = Moment::default();
+        self.failover.lease_asked = MonotonicTime::default();
     }
 
-    /// Sends a heartbeat to all peers immediately, to collect promises from their replies.
-    pub(super) fn send_heartbeat_to_all(&mut self, now: Moment, rng: &mut Rng) {
+    /// Sends a heartbeat to all peers immediately, to collect lease grants from their replies.
+    pub(super) fn send_heartbeat_to_all(&mut self, now: MonotonicTime, rng: &mut Rng) {
         self.failover.lease_asked = now;
         for peer in self.peers_where(crate::topology::Member::has_joined) {
             self.send_heartbeat(peer, now, rng);

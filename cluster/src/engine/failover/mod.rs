@@ -1,21 +1,23 @@
 //! Failover: chooses each shard's primary so that no saved write is lost. See `sim/README.md` for the rules
 //! and their rationale. A model checker has verified them against every interleaving.
 //!
-//! This is a pure part of the gossip engine's state ([`crate::engine::Engine`]), with no I/O or clock. The
-//! driver reports the log state as [`LogStatus`] and performs the effects the engine returns.
+//! Failover is part of the gossip engine's pure state machine ([`crate::engine::Engine`]), with no I/O or
+//! clock access. The driver reports the log state as [`LogStatus`] and performs the actions that the engine
+//! returns.
 //!
 //! A **term** is the epoch in which a primary was elected. Only elections advance it, whereas a config epoch
 //! also advances when slots move. Within a shard, the primary with the higher term wins.
 //!
 //! # Layout
 //!
-//! - [`primary`]: maintains the in-sync set and the copies a write must reach to be saved (rules 1, 3, 6, 8).
+//! - [`primary`]: maintains the in-sync set and determines which replicas must persist each write (rules 1,
+//!   3, 6, 8).
 //! - [`voter`]: records in-sync sets, and votes (rules 4, 5).
-//! - [`lease`]: how long a primary can serve on its own (rule 9).
-//! - [`shard_votes`]: decides which voters can be counted together, since voters are themselves elected
-//!   (rules 11, 12).
-//! - [`candidate`]: election of a copy as primary (rules 5, 6).
-//! - [`succession`]: follows another copy that became primary (rules 2, 7).
+//! - [`lease`]: how long a primary can serve without contacting the voters (rule 9).
+//! - [`shard_votes`]: decides which voters can form a quorum, given that voters can themselves be replaced by
+//!   failover (rules 11, 12).
+//! - [`candidate`]: election of a replica as primary (rules 5, 6).
+//! - [`succession`]: switches to replicating from a newly elected primary (rules 2, 7).
 //! - [`handover`]: `CLUSTER FAILOVER`. [`shutdown`]: handover at shutdown.
 //! - [`replica_migration`]: moves replicas to primaries that have none.
 
@@ -43,7 +45,7 @@ use self::handover::ManualFailover;
 use self::lease::{LeaseGrant, Promise};
 use super::Engine;
 use super::message::InSyncAck;
-use crate::topology::{CopyId, Moment, ShardId};
+use crate::topology::{CopyId, MonotonicTime, ShardId};
 
 /// This node's log state, as reported by the driver.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -63,15 +65,16 @@ pub struct LogStatus {
 /// A replica connected to this primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectedReplica {
-    /// The replica's copy ID.
+    /// The replica's node and store IDs.
     pub copy: CopyId,
-    /// True if it has the log as of when it connected, and is streaming new writes.
+    /// True if the replica has received the log up to the point when it connected, and is streaming new
+    /// writes.
     pub follows: bool,
-    /// True if it has persisted both the log as of this node's promotion and everything saved since.
+    /// True if the replica has persisted the log up to this node's promotion, plus every write saved since.
     pub level: bool,
     /// Time a client has been waiting for this replica to persist a write, in milliseconds.
     pub behind_ms: u64,
-    /// True if it has this node's entire log.
+    /// True if the replica has this node's entire log.
     pub caught_up: bool,
 }
 
@@ -79,48 +82,49 @@ pub struct ConnectedReplica {
 #[derive(Debug)]
 pub(crate) struct Failover {
     log: LogStatus,
-    /// True once the log is open. Before that, this node does not know its own state.
+    /// True once the log is open. Until then, the state of the local data is unknown.
     opened: bool,
-    /// True if the log is in primary mode, recording this process's writes as its own.
+    /// True if the log is in primary mode, recording local writes rather than replicated ones.
     owns_log: bool,
-    /// Earliest time to vote after a restart, once all earlier promises have expired.
-    votes_from: Moment,
-    /// This voter's promises, by shard.
+    /// Earliest time at which this node can vote after a restart. By then, all leases it granted earlier have
+    /// expired.
+    votes_from: MonotonicTime,
+    /// Leases granted by this voter, keyed by shard.
     promises: BTreeMap<ShardId, Promise>,
     /// Candidate and epoch of this voter's last vote since startup.
     voted: Option<(NodeId, Epoch)>,
-    /// Expiry of any promises this shard's former primary may have made as a voter.
-    old_promises_until: Moment,
-    /// Promises this primary has received, by voter.
+    /// The time by which all leases granted by this shard's previous primary will have expired.
+    old_promises_until: MonotonicTime,
+    /// Leases granted to this primary, keyed by voter.
     lease: BTreeMap<NodeId, LeaseGrant>,
-    lease_asked: Moment,
-    /// Voters that will make no more promises in this primary's term.
+    lease_asked: MonotonicTime,
+    /// Voters that will not grant any more leases for this primary's term.
     overruled_by: BTreeSet<NodeId>,
-    /// The latest of this primary's in-sync sets that each node has recorded.
+    /// For each node, the latest in-sync set from this primary that it has acknowledged.
     recorded_by: BTreeMap<NodeId, InSyncAck>,
-    /// Replicas this primary already waits for, though they are not yet in a set.
+    /// Replicas that must already acknowledge writes but are not yet in the in-sync set.
     joining: BTreeSet<CopyId>,
-    /// Disconnected copies in the committed set, and when each lost its link.
-    absent: BTreeMap<CopyId, Moment>,
-    /// The copies the driver is waiting for. `None` if no set of copies is sufficient.
+    /// Disconnected replicas in the committed in-sync set, and when each one disconnected.
+    absent: BTreeMap<CopyId, MonotonicTime>,
+    /// The replicas whose acknowledgments the driver waits for. `None` if no write can currently be saved.
     waited_for: Option<BTreeSet<CopyId>>,
-    /// When this copy will start an election, if one is due.
-    candidate_at: Option<Moment>,
+    /// When this node will start an election, if one is scheduled.
+    candidate_at: Option<MonotonicTime>,
     candidacy: Option<Candidacy>,
-    /// When this copy last queried the voters for the in-sync set.
-    asked_in_sync: Moment,
+    /// When this node last queried the voters for the in-sync set.
+    asked_in_sync: MonotonicTime,
     manual: Option<ManualFailover>,
     /// The target replica and deadline of the current handover.
-    handing: Option<(NodeId, Moment)>,
-    resigned_at: Moment,
+    handing: Option<(NodeId, MonotonicTime)>,
+    resigned_at: MonotonicTime,
     /// True if this process is shutting down, in which case it never takes over.
     is_stopping: bool,
     /// Primaries without replicas, and when each was orphaned.
-    orphans: BTreeMap<NodeId, Moment>,
+    orphans: BTreeMap<NodeId, MonotonicTime>,
 }
 
 impl Failover {
-    pub(crate) fn new(now: Moment, node_timeout_ms: u64) -> Failover {
+    pub(crate) fn new(now: MonotonicTime, node_timeout_ms: u64) -> Failover {
         Failover {
             log: LogStatus::default(),
             opened: false,
@@ -128,9 +132,9 @@ impl Failover {
             votes_from: now.after(node_timeout_ms),
             promises: BTreeMap::new(),
             voted: None,
-            old_promises_until: Moment::default(),
+            old_promises_until: MonotonicTime::default(),
             lease: BTreeMap::new(),
-            lease_asked: Moment::default(),
+            lease_asked: MonotonicTime::default(),
             overruled_by: BTreeSet::new(),
             recorded_by: BTreeMap::new(),
             joining: BTreeSet::new(),
@@ -138,10 +142,10 @@ impl Failover {
             waited_for: None,
             candidate_at: None,
             candidacy: None,
-            asked_in_sync: Moment::default(),
+            asked_in_sync: MonotonicTime::default(),
             manual: None,
             handing: None,
-            resigned_at: Moment::default(),
+            resigned_at: MonotonicTime::default(),
             is_stopping: false,
             orphans: BTreeMap::new(),
         }
@@ -166,7 +170,7 @@ impl Failover {
 
 impl Engine {
     /// Runs periodic failover work.
-    pub(crate) fn tick_failover(&mut self, now: Moment, rng: &mut rustidocs_runtime::rng::Rng) {
+    pub(crate) fn tick_failover(&mut self, now: MonotonicTime, rng: &mut rustidocs_runtime::rng::Rng) {
         // A member that keeps reporting new shards must not cause memory growth.
         if self.topology.shards().count().max(self.failover.promises.len()) > self.topology.len() {
             self.topology.prune_empty_shards();
@@ -185,7 +189,7 @@ impl Engine {
         !self.failover.opened || self.failover.log.store.is_some()
     }
 
-    /// Called once the log is open, when this node can tell whether it may remain primary.
+    /// Called once the log is open, at which point this node can determine whether it may remain primary.
     pub fn on_log_opened(&mut self, log: LogStatus) {
         self.failover.log = log;
         self.failover.opened = true;
@@ -203,20 +207,20 @@ impl Engine {
         self.failover.handing.is_some() || !self.failover.joining.is_empty()
     }
 
-    /// Records that the log now belongs to a primary, so new writes extend it.
+    /// Records that the log has switched to primary mode, so local writes are now appended to it.
     pub fn mark_promoted(&mut self) {
         self.failover.owns_log = self.topology.me().primary.is_none();
         self.mark_state_changed();
     }
 
-    /// The other copies that must persist a write for it to count as saved. `None` if nothing can be saved
-    /// right now.
+    /// The replicas that must persist a write before it counts as saved. `None` if no write can currently be
+    /// saved.
     pub fn required_copies(&self) -> Option<&BTreeSet<CopyId>> {
         self.failover.waited_for.as_ref()
     }
 
-    /// This primary's term and the number of in-sync copies, including itself. The number is 0 while the set
-    /// is changing.
+    /// This primary's term and the number of in-sync nodes, including the primary. The count is 0 while the
+    /// set is changing.
     pub fn in_sync_summary(&self) -> Option<(Epoch, usize)> {
         let state = self.topology.primary_state.as_ref().filter(|_| self.is_active_primary())?;
         let settled = state.pending.is_none() && state.inherited.is_empty();
@@ -234,7 +238,7 @@ impl Engine {
         if self.topology.me().primary.is_some() { self.failover.log.whole } else { self.is_active_primary() }
     }
 
-    /// True if this primary may serve its slots, once a majority allows it.
+    /// True if this primary is eligible to serve its slots, subject to approval by a majority.
     pub(crate) fn may_serve(&self) -> bool {
         self.is_active_primary() && self.failover.owns_log
     }
@@ -244,16 +248,16 @@ impl Engine {
         if member.id == self.topology.my_id() { self.failover.log.offset } else { member.offset }
     }
 
-    /// True if this replica follows the primary with this ID and term. Acknowledging writes to any other
-    /// could get them counted twice.
+    /// True if this replica follows the primary with the given ID and term. Acknowledging writes to any other
+    /// primary could cause double counting.
     pub fn follows(&self, primary: NodeId, term: Epoch) -> bool {
         let me = self.topology.me();
         me.primary == Some(primary) && term >= self.newest_term(me.shard)
     }
 
-    /// True if a primary in this term can replace this replica's data with a shorter log. Either it was
-    /// elected after the primary this log was last in sync with, or this copy is out of sync and its data
-    /// does not count. A same-term primary that is behind an in-sync copy has lost data.
+    /// True if a primary in the given term is allowed to replace this replica's data with a shorter log. This
+    /// requires that the primary was elected after the one this replica last synced with, or that this
+    /// replica is out of sync. A primary that is behind an in-sync replica in the same term has lost data.
     pub fn may_replace(&self, term: Epoch) -> bool {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let in_sync =
@@ -266,7 +270,7 @@ impl Engine {
         self.topology.log_term
     }
 
-    /// Records that the log is a prefix of this term's primary's log.
+    /// Records that the local log is a prefix of the primary's log for the given term.
     pub fn mark_in_sync(&mut self, term: Epoch) {
         if self.topology.log_term != Some(term) && self.topology.me().primary.is_some() {
             self.topology.log_term = Some(term);
@@ -274,7 +278,7 @@ impl Engine {
         }
     }
 
-    /// This node's copy ID within its shard.
+    /// The [`CopyId`] that identifies this node and its store within the shard.
     fn my_copy(&self) -> Option<CopyId> {
         self.failover.log.store.map(|store| CopyId { node: self.topology.my_id(), store })
     }

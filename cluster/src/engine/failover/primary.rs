@@ -1,5 +1,5 @@
-//! Primary duties: maintaining the in-sync set, and deciding which copies must have a write for it to count
-//! as saved.
+//! The primary role: maintains the in-sync set and decides which replicas must persist a write before it
+//! counts as saved.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use shared::node_id::NodeId;
 use super::ConnectedReplica;
 use crate::engine::message::{InSyncAck, Message};
 use crate::engine::{Effect, Engine};
-use crate::topology::{CopyId, InSyncSet, Moment, PrimaryState, ShardId};
+use crate::topology::{CopyId, InSyncSet, MonotonicTime, PrimaryState, ShardId};
 
 /// Maximum time an in-sync replica can keep a client waiting before it is dropped from the set, in
 /// milliseconds. Capped at half the node timeout.
@@ -29,7 +29,7 @@ impl Engine {
     }
 
     /// Decides whether this node is still primary after a restart. A primary that lost its log steps down if
-    /// there are other copies: they could be elected, and would have to drop their data to follow it.
+    /// it has replicas, because one of them could be elected, and following this node would erase their data.
     pub(crate) fn check_primary_state(&mut self) {
         if self.topology.me().primary.is_some() {
             return;
@@ -53,7 +53,8 @@ impl Engine {
             Some(state) if state.store == store => return,
             Some(state) if is_alone && state.required_copies(me).is_empty() => {
                 let mut next = PrimaryState::new(state.term, me, store, BTreeSet::new());
-                // No other node can be elected with the old sets. The next version replaces them.
+                // No other node can be elected based on the old in-sync sets, so replace them with a new
+                // version.
                 let last = state.pending.as_ref().unwrap_or(&state.committed);
                 next.committed.version = last.version + 1;
                 self.topology.primary_state = Some(next);
@@ -70,8 +71,8 @@ impl Engine {
     }
 
     /// Proposes an in-sync set, resends it until all nodes have recorded it, and tells the driver which
-    /// copies to wait for.
-    pub(super) fn maintain_in_sync_set(&mut self, now: Moment) {
+    /// replicas to wait for.
+    pub(super) fn maintain_in_sync_set(&mut self, now: MonotonicTime) {
         if !self.is_active_primary() {
             self.failover.joining.clear();
             self.failover.absent.clear();
@@ -99,7 +100,8 @@ impl Engine {
         (self.settings.node_timeout_ms / 2).min(SYNC_TIMEOUT_MS_MAX)
     }
 
-    /// Starts waiting for streaming replicas, so that they acquire all saved writes and stay in sync.
+    /// Starts requiring acknowledgments from streaming replicas, so that they receive all saved writes and
+    /// stay in sync.
     fn admit_replicas(&mut self) {
         let Some(state) = &self.topology.primary_state else { return };
         let follows =
@@ -109,7 +111,8 @@ impl Engine {
         self.failover.joining = joining.take(room).collect();
     }
 
-    /// A copy's connection, if it is a replica of this shard that is streaming and keeping up.
+    /// Returns the given node's connection, if the node is a replica of this shard that is streaming and not
+    /// lagging.
     fn healthy_replica(&self, copy: CopyId) -> Option<&ConnectedReplica> {
         let member = self.topology.member(copy.node)?;
         let follower = self.failover.log.followers.iter().find(|follower| follower.copy == copy)?;
@@ -117,8 +120,8 @@ impl Engine {
         (keeps_up && follower.behind_ms <= self.sync_timeout_ms()).then_some(follower)
     }
 
-    /// True if a copy should stay in the committed set. A broken link may recover shortly.
-    fn should_stay_in_set(&mut self, copy: CopyId, now: Moment) -> bool {
+    /// True if a replica should stay in the committed in-sync set. Brief disconnections are tolerated.
+    fn should_stay_in_set(&mut self, copy: CopyId, now: MonotonicTime) -> bool {
         if self.healthy_replica(copy).is_some() {
             self.failover.absent.remove(&copy);
             return true;
@@ -144,12 +147,12 @@ impl Engine {
         }
     }
 
-    /// Proposes a set of this copy, committed members that are keeping up, and copies that caught up while
-    /// this primary was waiting for them.
+    /// Proposes an in-sync set consisting of this primary, committed members that are not lagging, and
+    /// replicas that caught up while their acknowledgments were required.
     ///
-    /// `waited_for` lists the copies the primary was waiting for when it read the log status. Others do not
-    /// qualify, since a write may have been saved without them since then.
-    fn propose(&mut self, waited_for: &BTreeSet<CopyId>, now: Moment) {
+    /// `waited_for` lists the replicas whose acknowledgments were required when the log status was read.
+    /// Other replicas do not qualify, because they may have missed a write saved since then.
+    fn propose(&mut self, waited_for: &BTreeSet<CopyId>, now: MonotonicTime) {
         let (Some(state), Some(me)) = (self.topology.primary_state.clone(), self.my_copy()) else { return };
         if state.pending.is_some() {
             return;
@@ -177,9 +180,9 @@ impl Engine {
         self.commit_pending();
     }
 
-    /// Sends the latest set to nodes that have not recorded it: voters, which use it in elections, and
-    /// replicas, which may become candidates. A pending set goes to all of them, because voters that recorded
-    /// it may have learned new terms, which affects who can be counted together.
+    /// Sends the latest in-sync set to nodes that have not recorded it: voters, which use it in elections,
+    /// and replicas, which may become candidates. A pending set is resent even to nodes that have recorded
+    /// it, because voters may report newer terms, which affects which of them can form a quorum.
     fn send_in_sync_set(&mut self) {
         let Some(state) = &self.topology.primary_state else { return };
         let (newest, settles) =
@@ -237,7 +240,7 @@ impl Engine {
             state.committed = set;
         }
         state.inherited.clear();
-        // Until this is on disk, a restarted primary waits for more copies than necessary.
+        // If the primary restarts before this is on disk, it just waits for more replicas than necessary.
         self.mark_gossip_change();
         self.update_required_copies();
     }

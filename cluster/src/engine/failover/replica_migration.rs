@@ -3,9 +3,10 @@
 //! no primary had replicas when it got its first slot.
 
 use crate::engine::{Effect, Engine};
-use crate::topology::{Member, Moment};
+use crate::topology::{Member, MonotonicTime};
 
-/// Node timeouts an orphaned primary waits for its replicas to return before getting one from another shard.
+/// How long a primary must be without replicas before one migrates from another shard, as a multiple of the
+/// node timeout.
 const ORPHAN_TIMEOUTS: u64 = 5;
 
 impl Engine {
@@ -13,9 +14,9 @@ impl Engine {
         self.topology.replicas(primary.id).filter(|replica| replica.is_reachable())
     }
 
-    /// Migrates to an orphaned primary if this replica has the lowest ID among the shards with the most
-    /// replicas.
-    pub(super) fn migrate_replica(&mut self, now: Moment) {
+    /// Migrates this replica to an orphaned primary if it has the lowest ID of all replicas in the largest
+    /// shards.
+    pub(super) fn migrate_replica(&mut self, now: MonotonicTime) {
         self.record_orphans(now);
         let (me, barrier) = (self.topology.me(), self.settings.migration_barrier);
         let Some(primary) = self.topology.my_primary() else { return };
@@ -39,7 +40,7 @@ impl Engine {
     }
 
     /// Tracks when each primary was orphaned.
-    fn record_orphans(&mut self, now: Moment) {
+    fn record_orphans(&mut self, now: MonotonicTime) {
         let is_orphan = |primary: &&Member| {
             primary.is_voter() && primary.is_reachable() && self.healthy_replicas(primary).next().is_none()
         };

@@ -1,12 +1,12 @@
-//! Shard votes, and which voters can be counted together. A shard's vote is held by its primary, which
-//! records other shards' in-sync sets, promises not to vote against their primaries, and votes. A copy
-//! elected to replace it inherits the vote, along with everything its voters knew. The old primary may keep
-//! running for a while, unaware of this.
+//! Per-shard votes, and the rules for which voters can form a quorum. Each shard's primary acts as its voter:
+//! it records other shards' in-sync sets, grants leases to their primaries, and casts votes. A newly elected
+//! primary takes over this role, along with the shard records of the nodes that elected it. The old primary
+//! may keep running for a while before it detects the change.
 //!
-//! A primary therefore never relies on a voter it has since voted against. Nor does any node count two voters
-//! together if one has voted against the other, since the vote's new holder might not know what they agreed
-//! on. An unsuccessful vote is discarded once its candidate concedes. This is modeled in
-//! `sim/model/src/shard_votes`.
+//! A primary therefore never relies on a voter that it has voted to replace. Likewise, two voters never count
+//! toward the same quorum if one has voted to replace the other, since the replacement might have no record
+//! of that quorum's decision. A vote for a losing candidate is discarded once the candidate withdraws. This
+//! is modeled in `sim/model/src/shard_votes`.
 
 use std::collections::BTreeMap;
 
@@ -14,33 +14,35 @@ use shared::node_id::NodeId;
 
 use crate::engine::Engine;
 use crate::engine::message::{Heartbeat, Vote};
-use crate::topology::{Member, Shard, ShardId, Terms};
+use crate::topology::{Member, Shard, ShardId, ShardTerms};
 
 /// Each shard's highest possible term, omitting shards where no candidate received a vote.
-pub(super) fn terms<'s>(shards: impl Iterator<Item = (ShardId, &'s Shard)>) -> Terms {
+pub(super) fn terms<'s>(shards: impl Iterator<Item = (ShardId, &'s Shard)>) -> ShardTerms {
     let terms = shards.map(|(id, shard)| (id, shard.min_term()));
     terms.filter(|(_, term)| *term > Default::default()).collect()
 }
 
 impl Engine {
-    /// Each shard's highest possible term, as far as this node knows.
-    pub(crate) fn terms(&self) -> Terms {
+    /// The highest term that each shard could be in, according to this node's records.
+    pub(crate) fn terms(&self) -> ShardTerms {
         terms(self.topology.shards())
     }
 
-    /// The voters whose replies can be counted together. Each reply carries the terms its voter knew.
+    /// Returns the voters whose replies can count toward the same quorum. Each reply includes the terms
+    /// recorded by its sender.
     pub(super) fn compatible_voters<'t>(
         &self,
-        answers: impl Iterator<Item = (NodeId, &'t Terms)>,
+        answers: impl Iterator<Item = (NodeId, &'t ShardTerms)>,
     ) -> Vec<NodeId> {
-        let mut counted: Vec<(&Member, &Terms)> = Vec::new();
-        let is_over =
-            |terms: &Terms, voter: &Member| terms.get(&voter.shard).is_some_and(|term| *term > voter.term);
+        let mut counted: Vec<(&Member, &ShardTerms)> = Vec::new();
+        let is_over = |terms: &ShardTerms, voter: &Member| {
+            terms.get(&voter.shard).is_some_and(|term| *term > voter.term)
+        };
         for (voter, terms) in answers {
             let Some(voter) = self.topology.member(voter) else { continue };
             let mine = self.topology.shard(voter.shard).map(Shard::min_term).unwrap_or_default();
             let agrees =
-                |(other, known): &(&Member, &Terms)| !is_over(known, voter) && !is_over(terms, other);
+                |(other, known): &(&Member, &ShardTerms)| !is_over(known, voter) && !is_over(terms, other);
             if mine <= voter.term && counted.iter().all(agrees) {
                 counted.push((voter, terms));
             }
@@ -48,8 +50,8 @@ impl Engine {
         counted.into_iter().map(|(voter, _)| voter.id).collect()
     }
 
-    /// Handles a member's report of its shard's latest term and its own candidate epoch, if any. Older votes
-    /// for it can no longer win an election, and are discarded.
+    /// Handles a member's report of its shard's latest term and its current election epoch, if any. Earlier
+    /// votes for that member can no longer elect it, so they are discarded.
     pub(crate) fn handle_candidacy_report(&mut self, sender: NodeId, heartbeat: &Heartbeat) {
         if heartbeat.term > heartbeat.current_epoch {
             return;
@@ -72,7 +74,8 @@ impl Engine {
         }
     }
 
-    /// Inherits the shard's vote, along with everything its voters knew.
+    /// Takes over as this shard's voter, merging in the shard records attached to the votes that elected this
+    /// node.
     pub(super) fn inherit_shard_vote(&mut self, votes: &BTreeMap<NodeId, Vote>) {
         for (id, theirs) in votes.values().flat_map(|vote| &vote.others) {
             if self.topology.members().any(|member| member.shard == *id) {

@@ -9,7 +9,7 @@ use shared::node_id::NodeId;
 use super::handover::{FailoverMode, HANDOVER_MS};
 use crate::engine::Engine;
 use crate::engine::message::Message;
-use crate::topology::{Member, Moment};
+use crate::topology::{Member, MonotonicTime};
 
 impl Engine {
     /// Records that this process is shutting down.
@@ -17,8 +17,8 @@ impl Engine {
         self.failover.is_stopping = true;
     }
 
-    /// Announces shutdown. Returns true while it is worth waiting, that is, while this node owns slots and a
-    /// replica could be elected. Call repeatedly until it returns false.
+    /// Announces that this node is shutting down. Returns true if shutdown should be delayed because this
+    /// node still owns slots and a replica could be elected. Call repeatedly until it returns false.
     pub fn announce_stop(&mut self) -> bool {
         let me = self.topology.me();
         if me.primary.is_some() {
@@ -44,7 +44,7 @@ impl Engine {
     }
 
     /// Handles a member's shutdown announcement.
-    pub(crate) fn handle_shutdown_notice(&mut self, sender: NodeId, now: Moment, rng: &mut Rng) {
+    pub(crate) fn handle_shutdown_notice(&mut self, sender: NodeId, now: MonotonicTime, rng: &mut Rng) {
         if let Some(member) = self.topology.member_mut(sender) {
             member.contact.said_stopping = Some(now);
         }
@@ -60,7 +60,7 @@ impl Engine {
     }
 
     /// Handles a member's link closing. A replica that just announced its shutdown has now exited.
-    pub(crate) fn fail_if_stopped(&mut self, id: NodeId, now: Moment) {
+    pub(crate) fn fail_if_stopped(&mut self, id: NodeId, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(id) else { return };
         let has_said = member.contact.said_stopping.take().is_some_and(|at| now.since(at) < HANDOVER_MS);
         if has_said && member.primary.is_some() {

@@ -1,4 +1,5 @@
-//! Succession: when another copy becomes primary, the old primary and the other replicas follow it.
+//! Succession: when a new primary is elected, the old primary and the other replicas start replicating from
+//! it.
 
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
@@ -47,7 +48,8 @@ impl Engine {
             self.topology.unassign(slot);
         }
         self.notify_slots_lost(owned);
-        // The new primary will send these later. A replica elected before then resumes them.
+        // The new primary will send its slot migrations later. Keep ours so that they can be resumed if this
+        // node is elected before then.
         self.topology.primary_moves = self.topology.moves.only_migrating();
         self.topology.moves = SlotMoves::default();
         self.become_replica(primary);
@@ -60,11 +62,11 @@ impl Engine {
         let state = self.topology.primary_state.take();
         self.clear_transfers(shard.is_some_and(|shard| shard != self.my_shard()));
         if shard.is_some_and(|shard| shard != self.my_shard()) {
-            // Its log does not belong to the new shard.
+            // This node's log does not belong to the new shard.
             self.topology.log_term = None;
         } else if let Some(state) = state {
-            // A primary is in sync with itself. This set lets it run for election until it learns of a newer
-            // one.
+            // A former primary counts as in sync. Keeping its in-sync set lets it run for election until it
+            // receives a newer set.
             let shard = self.my_shard();
             let recorded = &mut self.topology.shard_mut(shard).recorded;
             if recorded.as_ref().is_none_or(|recorded| state.committed.is_newer_than(recorded)) {
@@ -75,7 +77,7 @@ impl Engine {
         me.primary = Some(primary);
         me.term = Epoch::default();
         me.shard = shard.unwrap_or(me.shard);
-        // The shard's new primary holds the vote and knows about these.
+        // The shard's new primary is now the voter and already has a record of these votes.
         self.topology.clear_votes(None);
         self.end_candidacy();
         self.drop_lease();

@@ -1,5 +1,5 @@
-//! Voters: primaries of other shards, which record in-sync sets and cast votes. Both are persisted before
-//! replying.
+//! Voters are the primaries of other shards. They record in-sync sets and cast votes, persisting each before
+//! they reply.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +7,11 @@ use shared::node_id::NodeId;
 
 use crate::engine::Engine;
 use crate::engine::message::{InSyncAck, Message, Vote, VoteRequest};
-use crate::topology::{CopyId, Health, InSyncSet, Moment, Shard, ShardId};
+use crate::topology::{CopyId, Health, InSyncSet, MonotonicTime, Shard, ShardId};
 
 impl Engine {
-    /// Records a primary's in-sync set. Ignores sets older than this voter's last vote for the shard, or than
-    /// a newer primary, because what it reported with its vote must remain true.
+    /// Records a primary's in-sync set. Ignores sets that predate this node's last vote for the shard or the
+    /// election of a newer primary, because the set reported with a vote must remain accurate.
     pub(crate) fn handle_in_sync_set(&mut self, sender: NodeId, shard: ShardId, set: &InSyncSet) {
         self.record(shard, set);
         let answer = self.topology.shard(shard).and_then(|shard| shard.recorded.as_ref());
@@ -41,7 +41,12 @@ impl Engine {
     }
 
     /// Handles a vote request. As in Redis, denied requests get no reply.
-    pub(crate) fn handle_vote_request(&mut self, candidate: NodeId, request: &VoteRequest, now: Moment) {
+    pub(crate) fn handle_vote_request(
+        &mut self,
+        candidate: NodeId,
+        request: &VoteRequest,
+        now: MonotonicTime,
+    ) {
         if request.epoch > self.topology.current_epoch {
             self.topology.current_epoch = request.epoch;
             self.mark_gossip_change();
@@ -70,16 +75,17 @@ impl Engine {
         self.send_to(candidate, Message::Vote(vote));
     }
 
-    /// True if this voter already voted for the candidate in that epoch and it has not withdrawn. The vote is
-    /// resent with current information, which may let previously incompatible votes be counted together.
+    /// True if this node already voted for the candidate in the requested epoch and the candidate has not
+    /// withdrawn. The vote is then resent with up-to-date shard records, which may allow previously
+    /// incompatible votes to form a quorum.
     fn has_voted(&self, candidate: NodeId, request: &VoteRequest) -> bool {
         let votes = self.topology.shard(request.shard).map(|shard| &shard.votes);
         self.failover.voted == Some((candidate, request.epoch))
             && votes.is_some_and(|votes| votes.get(&candidate) == Some(&request.epoch))
     }
 
-    /// This primary's records for all shards except `shard`. For its own shard, this is what it sent to the
-    /// voters.
+    /// Returns this primary's records for all shards except `shard`. The record for its own shard contains
+    /// the state that it sent to the voters.
     fn shard_records_except(&self, shard: ShardId) -> BTreeMap<ShardId, Shard> {
         let others = self.topology.shards().filter(|(id, _)| *id != shard);
         let mut others: BTreeMap<ShardId, Shard> = others.map(|(id, kept)| (id, kept.clone())).collect();
@@ -103,7 +109,7 @@ impl Engine {
         &mut self,
         candidate: NodeId,
         request: &VoteRequest,
-        now: Moment,
+        now: MonotonicTime,
     ) -> Result<(), &'static str> {
         let member = self.topology.member(candidate).filter(|member| member.has_joined());
         let member = member.ok_or("the candidate is unknown")?;

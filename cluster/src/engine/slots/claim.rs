@@ -1,14 +1,14 @@
-//! The fault-tolerant protocol for claiming a slot that was imported key by key. A pure part of the gossip
-//! engine's state.
+//! The fault-tolerant protocol for claiming a slot that was imported key by key. Part of the gossip engine's
+//! pure state machine.
 //!
 //! 1. The new owner is assigned the slot ([`Engine::claim_imported`]) and records its intent to claim it. All
-//!    electable copies in its shard persist this before the next step.
-//! 2. It sends the old owner a [`Message::ClaimRequest`], retrying until it gets a reply. Some keys may still
-//!    be in transit or left on the old owner.
-//! 3. The old owner releases the slot ([`Engine::release_slot`]) once it holds none of its keys, and replies
-//!    once all electable copies in its shard have persisted this ([`Message::ClaimAnswer`]). The migration is
-//!    now irreversible: that shard's primary accepts the claim in any epoch and rejects all other changes to
-//!    the slot.
+//!    electable nodes in its shard persist this record before the next step.
+//! 2. The new owner sends the old owner a [`Message::ClaimRequest`], retrying until it receives a reply. Some
+//!    keys may still be in transit or left on the old owner.
+//! 3. The old owner releases the slot ([`Engine::release_slot`]) once the slot is empty, and replies
+//!    ([`Message::ClaimAnswer`]) once all electable nodes in its shard have persisted the release. The
+//!    migration is now irreversible: that shard's primary accepts the claim in any epoch and rejects all
+//!    other changes to the slot.
 //! 4. The new owner claims the slot ([`Engine::complete`]). Until the old owner receives the claim, it keeps
 //!    redirecting clients.
 //!
@@ -46,8 +46,8 @@ impl Engine {
         self.check_transfer_limit()?;
         let from = self.topology.moves.importing.get(&slot).and_then(|from| self.topology.member(*from));
         let shard = from.map(|from| from.shard).ok_or(ClusterAdminError::NotImporting(slot.number()))?;
-        // The claim must be newer than those of other nodes. The next node that takes a slot must know this
-        // epoch, so that it takes a higher one.
+        // The claim must have a higher epoch than other nodes' claims. This epoch must also reach the next
+        // node to claim a slot, so that it picks a higher one.
         self.bump_epoch();
         let (epoch, slots) = (self.topology.me().config_epoch, [slot].into_iter().collect());
         self.topology.transfers.insert(id, Transfer { side: TransferRole::Claiming, shard, epoch, slots });
@@ -196,7 +196,7 @@ impl Engine {
                 Ok(())
             }
             SlotKeys::Present => {
-                // A crash restored removed keys. No claim request has been granted yet.
+                // Keys that had been removed reappeared after a crash. No claim request has been granted yet.
                 if self.topology.moves.let_go.remove(&slot) {
                     self.mark_changed();
                 }
@@ -205,8 +205,8 @@ impl Engine {
         }
     }
 
-    /// Replies to a claim request. `may` is true if the slot was released and all electable copies in this
-    /// shard know it.
+    /// Replies to a claim request. `may` is true if the slot was released and all electable nodes in this
+    /// shard have recorded the release.
     pub fn send_claim_reply(&mut self, to: NodeId, request: ClaimRequest, may: bool) {
         let has_let_go =
             || self.migrates_to(request.slot, to) && self.topology.moves.let_go.contains(&request.slot);
@@ -215,7 +215,8 @@ impl Engine {
         }
     }
 
-    /// Ages expected claims by one tick. A claim request arrives quickly, if at all.
+    /// Advances the timeout of each slot awaiting a claim request by one tick. The request normally arrives
+    /// quickly or not at all.
     pub(crate) fn expire_leaving_slots(&mut self) {
         self.transfers.leaving.retain(|_, ticks| {
             *ticks += 1;

@@ -1,10 +1,10 @@
-//! The fault-tolerant protocol by which two shards agree on who owns streamed slots. A pure part of the
-//! gossip engine's state.
+//! The fault-tolerant protocol by which two shards agree on slot ownership during a streamed migration. Part
+//! of the gossip engine's pure state machine.
 //!
 //! 1. The source hands off the slots ([`Engine::hand_off_slots`]): it stops serving and claiming them, in a
-//!    new config epoch. All electable copies in its shard persist this before the target is notified.
-//! 2. The target accepts ([`Engine::accept_slots`]). Before it serves the slots, all electable copies in its
-//!    shard persist both the acceptance and all the slots' data.
+//!    new config epoch. All electable nodes in its shard persist the handoff before the target is notified.
+//! 2. The target accepts ([`Engine::accept_slots`]). Before it serves the slots, all electable nodes in its
+//!    shard persist both the acceptance and all of the slots' data.
 //! 3. The target completes the transfer ([`Engine::complete`]), serving and claiming the slots. The source
 //!    receives the claim and deletes the keys.
 //!
@@ -25,7 +25,9 @@ use shared::slot_set::SlotSet;
 use crate::engine::admin::ClusterAdminError;
 use crate::engine::message::{Claim, Message, TransferQuery};
 use crate::engine::{Effect, Engine};
-use crate::topology::{Address, Member, Moment, SlotMoves, Transfer, TransferId, TransferRole, Transfers};
+use crate::topology::{
+    Address, Member, MonotonicTime, SlotMoves, Transfer, TransferId, TransferRole, Transfers,
+};
 
 /// Interval between transfer queries, in milliseconds.
 const ASK_EVERY_MS: u64 = 200;
@@ -39,10 +41,10 @@ pub(crate) struct TransferState {
     pub(super) allowed: BTreeSet<TransferId>,
     /// Slots whose last keys are in transit, and the ticks elapsed. The target will claim them soon.
     pub(crate) leaving: BTreeMap<Slot, u8>,
-    /// Transfers that this node has promised never to take, oldest first.
+    /// Transfers that this node has permanently rejected, oldest first.
     refused: VecDeque<TransferId>,
-    asked: Moment,
-    /// The last slot update sent to the shard's other copies.
+    asked: MonotonicTime,
+    /// The last slot update sent to the shard's replicas.
     told: Option<ShardSlots>,
 }
 
@@ -59,12 +61,12 @@ impl TransferState {
     }
 }
 
-/// The slot state that a primary sends to its shard's other copies.
+/// The slot state that a primary sends to its replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShardSlots {
-    /// The epoch of its claim to the slots.
+    /// The config epoch of the primary's claim to the slots.
     pub config_epoch: Epoch,
-    /// All its slots, including those being handed off.
+    /// All of the primary's slots, including those being handed off.
     pub slots: SlotSet,
     /// The unfinished transfers.
     pub transfers: Transfers,
@@ -174,8 +176,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Takes ownership of the slots. All electable copies in the shard already have the acceptance and the
-    /// data. Returns the claim's epoch.
+    /// Takes ownership of the slots, after all electable nodes in the shard have persisted the acceptance and
+    /// the data. Returns the epoch of the new claim.
     ///
     /// # Errors
     /// This node is no longer a primary or already owns the slots, or the old owner has not released them
@@ -227,7 +229,7 @@ impl Engine {
             }
             _ => self.record_completed_transfer(id, transfer),
         }
-        // Until this is on disk, a restart completes the transfer again.
+        // If the node restarts before this is on disk, it completes the transfer again.
         self.mark_gossip_change();
         Ok(())
     }
@@ -239,7 +241,7 @@ impl Engine {
         epoch
     }
 
-    /// Records that this shard accepted slots, evicting the oldest such record.
+    /// Records a completed incoming transfer, evicting the oldest record to make room.
     fn record_completed_transfer(&mut self, id: TransferId, transfer: Transfer) {
         let transfers = &mut self.topology.transfers;
         transfers.insert(id, Transfer { side: TransferRole::Taken, ..transfer });
@@ -277,7 +279,7 @@ impl Engine {
         self.transfers.driven.remove(&id);
     }
 
-    /// Accepted transfers that have no task and must still be completed.
+    /// Returns accepted transfers that still need to be completed but have no running task.
     pub fn unfinished_transfers(&self) -> Vec<TransferId> {
         let alone = |(id, transfer): &(&TransferId, &Transfer)| {
             matches!(transfer.side, TransferRole::Taking | TransferRole::Claiming)
@@ -289,8 +291,8 @@ impl Engine {
         self.topology.transfers.iter().filter(alone).map(|(id, _)| *id).collect()
     }
 
-    /// Queries the outcome of handed-off transfers that have no task.
-    pub(crate) fn query_transfers(&mut self, now: Moment) {
+    /// Queries the outcome of transfers whose slots were handed off but whose task is no longer running.
+    pub(crate) fn query_transfers(&mut self, now: MonotonicTime) {
         if self.topology.transfers.is_empty()
             || !self.may_serve()
             || now.since(self.transfers.asked) < ASK_EVERY_MS
@@ -317,7 +319,12 @@ impl Engine {
     }
 
     /// Handles another primary's query about a transfer to this shard.
-    pub(crate) fn handle_transfer_query(&mut self, sender: NodeId, query: &TransferQuery, now: Moment) {
+    pub(crate) fn handle_transfer_query(
+        &mut self,
+        sender: NodeId,
+        query: &TransferQuery,
+        now: MonotonicTime,
+    ) {
         // Reply only if this primary cannot have been superseded, and every possible successor has the same
         // state.
         let settled = self.in_sync_summary().is_some_and(|(_, copies)| copies > 0);
@@ -335,7 +342,7 @@ impl Engine {
                 .iter()
                 .filter(claimed)
                 .find_map(|slot| self.topology.owner(slot).filter(elsewhere));
-            // If this node does not know the owner, the owner itself will claim the slots.
+            // If the owner is unknown to this node, leave it to the owner to announce its claim.
             if let Some(claim) = owner.map(|owner| Claim::for_member(&self.topology, owner)) {
                 self.send_to(sender, Message::Update(claim));
             }
@@ -350,7 +357,7 @@ impl Engine {
         self.send_to(sender, Message::TransferRefused(query.id));
     }
 
-    /// Handles the reply that the target never took the slots and never will. This node resumes serving them.
+    /// Handles the target's permanent rejection of a transfer. This node resumes serving the slots.
     pub(crate) fn handle_transfer_rejected(&mut self, sender: NodeId, id: TransferId) {
         let Some(transfer) = self.topology.transfers.get(&id) else { return };
         let knows = self.topology.primary_of(transfer.shard).is_some_and(|primary| primary.id == sender);
@@ -375,11 +382,11 @@ impl Engine {
         self.topology.transfers = told.transfers;
         self.topology.primary_moves = told.moves;
         self.topology.disclaim(primary, &told.slots);
-        // Persisted before the replica acknowledges anything later.
+        // This change is persisted before the replica acknowledges any later record.
         self.mark_changed();
     }
 
-    /// The slot state to replicate to the shard's other copies. `None` on a replica.
+    /// The slot state to send to the shard's replicas. `None` if this node is a replica.
     pub fn shard_slots(&self) -> Option<ShardSlots> {
         let me = self.topology.me();
         me.primary.is_none().then(|| ShardSlots {
@@ -401,7 +408,7 @@ impl Engine {
         }
     }
 
-    /// Removes finished transfers. Returns true if the shard's other copies need an update.
+    /// Removes finished transfers. Returns true if the shard's replicas need an update.
     pub(crate) fn prune_transfers(&mut self) -> bool {
         let me = self.topology.me();
         let is_primary = me.primary.is_none();

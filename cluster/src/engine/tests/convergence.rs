@@ -49,8 +49,8 @@ proptest! {
             network.run(2 * TIMEOUT_MS);
         }
         network.loss = 0;
-        // Each MEET needs three packets in a row to arrive, so ten attempts may not be enough. An
-        // administrator who sees a node missing tries once more.
+        // Each MEET needs three consecutive packets to arrive, so ten attempts may not be enough. Retry once
+        // more, as an administrator would if a node were missing.
         network.meet_all();
         prop_assert!(network.run_until(20 * TIMEOUT_MS, |n| n.all_up() && n.all_agree()));
     }

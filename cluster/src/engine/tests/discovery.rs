@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::network::Network;
-use crate::engine::{EngineEvent, Heartbeat, LinkId, Message, Rumor, RumoredHealth};
+use crate::engine::{EngineEvent, GossipEntry, GossipedHealth, Heartbeat, LinkId, Message};
 use crate::topology::{Address, OutboundLink, RunId, ShardId};
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
@@ -14,7 +14,7 @@ fn unknown_id() -> NodeId {
     NodeId::from_bytes([9; NodeId::BYTES])
 }
 
-fn heartbeat(rumors: Vec<Rumor>) -> Heartbeat {
+fn heartbeat(rumors: Vec<GossipEntry>) -> Heartbeat {
     Heartbeat {
         current_epoch: Epoch(0),
         config_epoch: Epoch(0),
@@ -45,7 +45,7 @@ fn message_event(sender: NodeId, message: Message) -> EngineEvent {
 }
 
 #[test]
-fn meet_reveals_peer_id_and_own_address() {
+fn meet_discovers_peer_id_and_local_address() {
     let mut network = Network::new(2, 1);
     network.meet(0, 1);
     assert!(network.run_until(5_000, |n| n.all_agree() && n.ownership_view(0).len() == 2));
@@ -84,7 +84,7 @@ fn handshake_can_outlast_short_node_timeout() {
 }
 
 #[test]
-fn meeting_self_adds_no_member() {
+fn meet_with_own_address_does_not_add_a_member() {
     let mut network = Network::new(1, 4);
     network.meet(0, 0);
     network.run(3_000);
@@ -92,7 +92,7 @@ fn meeting_self_adds_no_member() {
 }
 
 #[test]
-fn meeting_twice_adds_one_member() {
+fn repeated_meet_adds_member_only_once() {
     let mut network = Network::with_cluster(2, 5);
     network.meet(0, 1);
     network.meet(1, 0);
@@ -104,10 +104,10 @@ fn meeting_twice_adds_one_member() {
 fn ping_from_unknown_node_gets_pong_but_is_not_trusted() {
     let mut network = Network::with_cluster(3, 6);
     let before = network.ownership_view(0);
-    let rumor = Rumor {
+    let rumor = GossipEntry {
         node: NodeId::from_bytes([7; 20]),
         address: Some(Address { ip: Some([127, 0, 0, 7].into()), port: 1, tls_port: 0, bus_port: 2 }),
-        health: RumoredHealth::Reachable,
+        health: GossipedHealth::Reachable,
     };
     let mut lie = heartbeat(vec![rumor]);
     lie.slots = SlotSet::full();

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::network::Network;
-use crate::topology::Moment;
+use crate::topology::MonotonicTime;
 
 /// The node whose directory is copied, and the process that runs on the copy.
 const FIRST: usize = 0;
@@ -20,13 +20,13 @@ fn three_primaries(seed: u64) -> Network {
     network
 }
 
-/// The IP that `node` has for the first node.
+/// Returns the first node's IP, as recorded by `node`.
 fn known_ip(network: &Network, node: usize) -> Option<IpAddr> {
     network.engines[node].topology().member(network.id(FIRST))?.address?.ip
 }
 
 fn is_leased(network: &Network, node: usize) -> bool {
-    let now = Moment::from_ms(network.now);
+    let now = MonotonicTime::from_ms(network.now);
     network.engines[node].leased_until().is_some_and(|until| until > now)
 }
 

@@ -80,7 +80,7 @@ fn overdue_pong_resets_link_despite_incoming_traffic() {
     network.blackhole(0);
     network.run(4 * TIMEOUT_MS);
     assert!(asked_on(&network, 1) != old[0] && asked_on(&network, 2) != old[1]);
-    let now = crate::topology::Moment::from_ms(network.now);
+    let now = crate::topology::MonotonicTime::from_ms(network.now);
     assert!(network.engines[0].leased_until().is_some_and(|until| until > now), "it may answer again");
 }
 
@@ -102,8 +102,9 @@ fn failure_reports_expire() {
     let mut network = Network::with_cluster(5, 7);
     silence(&mut network, 4);
     assert!(network.run_until(3 * TIMEOUT_MS, |n| n.is_failed(0, 4)));
-    let (id, now) = (network.id(4), crate::topology::Moment::from_ms(network.now));
-    // The node that detected the majority has reports from two others. Nodes it only notified may have fewer.
+    let (id, now) = (network.id(4), crate::topology::MonotonicTime::from_ms(network.now));
+    // The node that declared the failure has reports from two peers. Nodes that only received its FAIL
+    // message may have fewer.
     let judge = network.engines[..4].iter().find(|engine| engine.failure_reports(id, now) >= 2);
     assert_eq!(judge.map(|engine| engine.failure_reports(id, now.after(2 * TIMEOUT_MS + 1))), Some(0));
 }

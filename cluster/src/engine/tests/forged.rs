@@ -14,13 +14,16 @@ use shared::slot_set::SlotSet;
 
 use super::network::Network;
 use crate::engine::{
-    Claim, ClaimRequest, EngineEvent, Heartbeat, InSyncAck, LinkId, Message, Rumor, RumoredHealth,
+    Claim, ClaimRequest, EngineEvent, GossipEntry, GossipedHealth, Heartbeat, InSyncAck, LinkId, Message,
     TransferQuery, Vote, VoteRequest,
 };
 use crate::topology::describe::WallClock;
-use crate::topology::{Address, CopyId, InSyncSet, RunId, Shard, ShardId, Terms, TransferId, nodes_conf};
+use crate::topology::{
+    Address, CopyId, InSyncSet, RunId, Shard, ShardId, ShardTerms, TransferId, nodes_conf,
+};
 
-/// Generates messages with known, unknown and the receiver's own IDs, and arbitrary epochs, slots and health.
+/// Generates messages with arbitrary epochs, slots and health states. Node IDs may be known, unknown, or the
+/// receiver's own.
 struct MessageForger {
     rng: Rng,
     names: Vec<NodeId>,
@@ -46,10 +49,10 @@ impl MessageForger {
         Slot::all().filter(|slot| slot.index().is_multiple_of(modulus)).collect()
     }
 
-    fn rumor(&mut self) -> Rumor {
-        let health = [RumoredHealth::Reachable, RumoredHealth::Suspected, RumoredHealth::Failed];
+    fn rumor(&mut self) -> GossipEntry {
+        let health = [GossipedHealth::Reachable, GossipedHealth::Suspected, GossipedHealth::Failed];
         let address = (self.rng.below(4) > 0).then(|| self.address());
-        Rumor { node: self.node_id(), address, health: health[self.rng.below(3) as usize] }
+        GossipEntry { node: self.node_id(), address, health: health[self.rng.below(3) as usize] }
     }
 
     fn heartbeat(&mut self) -> Heartbeat {
@@ -81,7 +84,7 @@ impl MessageForger {
         ShardId(self.node_id())
     }
 
-    fn terms(&mut self) -> Terms {
+    fn terms(&mut self) -> ShardTerms {
         [(self.shard(), self.epoch())].into()
     }
 
@@ -163,7 +166,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(4, 40), ..ProptestConfig::default() })]
 
     #[test]
-    fn messages_from_unknown_nodes_change_nothing(seed: u64) {
+    fn messages_from_unknown_nodes_are_ignored(seed: u64) {
         let mut network = Network::with_cluster(3, seed);
         let written = |network: &Network| {
             nodes_conf::render(network.engines[0].topology(), WallClock { started_unix_ms: 0 })

@@ -69,8 +69,8 @@ fn all_nodes_learn_new_owner_of_migrated_slot() {
     let (mut network, slot) = cluster_with_migration(1);
     let to = network.id(1);
     let before = network.engines[1].topology().me().config_epoch;
-    // Only the new owner gets the command, and it contacts the old one. The rest learn from its higher-epoch
-    // claim.
+    // The command is sent only to the new owner, which contacts the old owner. The remaining nodes are
+    // updated by the new owner's higher-epoch claim.
     claim(&mut network, slot, 1).unwrap();
     assert!(network.engines[1].topology().me().config_epoch > before);
     assert!(network.run_until(2_000, |n| n.all_agree() && (0..3).all(|node| owner(n, node, slot) == to)));
@@ -99,7 +99,7 @@ fn migration_lost_in_crash_leaves_slot_with_old_owner() {
 
 #[test]
 fn slot_is_not_claimed_until_released() {
-    // The old owner is unresponsive and marked as failed. It may come back with keys.
+    // The old owner is unresponsive and marked as failed, but it may recover and still have keys in the slot.
     let (mut network, slot) = cluster_with_migration(9);
     let (from, to) = (network.id(0), network.id(1));
     network.silent[0] = true;
@@ -150,7 +150,8 @@ fn released_slot_keeps_its_owner_until_claimed() {
             engine.send_claim_request(claim_id());
         });
         assert!(network.run_until(1_000, |n| !n.engines[1].awaits_claim_reply(claim_id())));
-        // The new owner does not yet know that the old one took a higher epoch for an unrelated reason.
+        // The old owner bumps its epoch for an unrelated reason, and the change has not reached the new owner
+        // yet.
         network.silent[1] = true;
         network.execute(0, |engine, _, _| engine.take_new_epoch());
         complete(&mut network, 1).unwrap();
@@ -176,7 +177,7 @@ fn released_slot_rejects_other_changes() {
         assert_eq!(engine.set_slot_stable(slot), refused);
         assert_eq!(engine.migrate_slot(slot, third), refused);
         assert_eq!(engine.set_slot_node(slot, from, SlotKeys::None), refused);
-        // The slot may have moved there by now.
+        // This is accepted because the slot may since have moved on to the third node.
         assert_eq!(engine.set_slot_node(slot, third, SlotKeys::None), Ok(()));
         assert_eq!(
             (engine.migrate_slot(slot, to), engine.set_slot_node(slot, to, SlotKeys::None)),
@@ -185,7 +186,7 @@ fn released_slot_rejects_other_changes() {
         assert_eq!(engine.topology().moves, before);
         assert!(engine.awaits_claims());
     });
-    // A crash has restored keys.
+    // Simulate keys reappearing after a crash.
     network.execute(0, |engine, _, _| {
         assert_eq!(
             engine.set_slot_node(slot, to, SlotKeys::Present),
@@ -225,7 +226,7 @@ fn claim_is_irreversible_once_slot_is_released() {
 fn node_with_stale_owner_sends_claim_to_import_source() {
     let (mut network, slot) = cluster_with_migration(14);
     let to = network.id(1);
-    // The third node does not know that the first is no longer the owner.
+    // The third node still lists the first node as the owner.
     network.silent[2] = true;
     claim(&mut network, slot, 1).unwrap();
     network.run(10);
@@ -266,7 +267,7 @@ fn claim_is_accepted_even_if_epoch_is_known() {
     network.execute(1, |engine, _, _| engine.take_new_epoch());
     network.run(3_000);
     claim(&mut network, slot, 1).unwrap();
-    // Long enough for one message, but not for a ping.
+    // Run long enough to deliver one message, but not long enough to trigger a ping.
     network.run(10);
     assert!((0..3).all(|node| owner(&network, node, slot) == to));
 }
@@ -309,7 +310,7 @@ fn other_claims_do_not_reassign_importing_slot() {
 }
 
 #[test]
-fn invalid_slot_commands_change_nothing() {
+fn invalid_slot_commands_have_no_effect() {
     let (mut network, slot) = cluster_with_slot(3);
     let (me, peer, stranger) = (network.id(0), network.id(1), id(77));
     let before = network.engines[0].topology().moves.clone();
@@ -356,7 +357,7 @@ fn slot_moved_back_and_forth_is_always_claimed_in_new_epoch() {
         begin_migration(&mut network, slot, from, to);
         release_slot(&mut network, slot, from, ids[1]);
         claim(&mut network, slot, to).unwrap();
-        // Long enough for one message, but not for a ping.
+        // Run long enough to deliver one message, but not long enough to trigger a ping.
         network.run(10);
         let epochs = [from, to].map(|node| network.engines[node].topology().me().config_epoch);
         assert!(epochs[1] > epochs[0], "round {round}: {epochs:?}");

@@ -13,7 +13,7 @@ use super::traffic::Traffic;
 use crate::engine::engine::TICK_MS;
 use crate::engine::failover::LogStatus;
 use crate::engine::{Effect, Engine, EngineEvent, EngineSettings, LinkId, Message};
-use crate::topology::{Address, Health, Member, Moment, RunId, Topology};
+use crate::topology::{Address, Health, Member, MonotonicTime, RunId, Topology};
 
 pub(crate) const TIMEOUT_MS: u64 = 1_000;
 
@@ -34,13 +34,13 @@ pub(crate) struct Network {
     pub(crate) delay_ms_max: u64,
     /// Nodes that neither receive nor send.
     pub(crate) silent: Vec<bool>,
-    /// Slots reported as lost to each node.
+    /// For each node, the slots that its engine has reported as lost.
     pub(crate) lost: Vec<SlotSet>,
     /// The `nodes.conf` of each node.
     pub(crate) saved: Vec<Topology>,
     /// Each node's log status, reported on every tick.
     pub(crate) logs: Vec<LogStatus>,
-    /// Slot migration effects and their nodes, oldest first.
+    /// Slot migration actions, each with the node that requested it, oldest first.
     pub(crate) moves: Vec<(usize, Effect)>,
     /// Sender-receiver pairs whose messages are dropped.
     pub(crate) blocked: BTreeSet<(usize, usize)>,
@@ -51,7 +51,7 @@ pub(crate) struct Network {
     rng: Rng,
     due: BTreeMap<(u64, u64), (usize, Delivery)>,
     sequence: u64,
-    /// The other end of (node, link).
+    /// Maps each (node, link) pair to the other end of the connection.
     ends: BTreeMap<(usize, LinkId), (usize, LinkId)>,
     next_incoming: u64,
 }
@@ -69,7 +69,7 @@ pub(crate) fn settings() -> EngineSettings {
 }
 
 /// Creates the engine for a node starting with this topology and log on disk.
-fn engine(topology: Topology, log: LogStatus, run: RunId, now: Moment) -> Engine {
+fn engine(topology: Topology, log: LogStatus, run: RunId, now: MonotonicTime) -> Engine {
     let mut engine = Engine::new(topology, settings(), run, now);
     engine.on_log_opened(log);
     engine.mark_promoted();
@@ -81,7 +81,7 @@ fn ip(node: usize) -> IpAddr {
 }
 
 impl Network {
-    /// Creates nodes that know neither each other nor their own IP.
+    /// Creates nodes that have not yet discovered each other or their own IPs.
     pub(crate) fn new(nodes: usize, seed: u64) -> Network {
         let mut network = Network {
             engines: Vec::new(),
@@ -109,7 +109,7 @@ impl Network {
             let topology = Topology::new(NodeId::from_bytes(name), address);
             network.saved.push(topology.clone());
             let run = RunId(network.rng.next_u64());
-            network.engines.push(engine(topology, LogStatus::default(), run, Moment::default()));
+            network.engines.push(engine(topology, LogStatus::default(), run, MonotonicTime::default()));
             network.schedule(node, network.rng.clone().below(TICK_MS), Delivery::Tick);
         }
         network
@@ -163,19 +163,19 @@ impl Network {
     pub(crate) fn execute<T>(
         &mut self,
         node: usize,
-        order: impl FnOnce(&mut Engine, Moment, &mut Rng) -> T,
+        order: impl FnOnce(&mut Engine, MonotonicTime, &mut Rng) -> T,
     ) -> T {
-        let now = Moment::from_ms(self.now);
+        let now = MonotonicTime::from_ms(self.now);
         let answer = order(&mut self.engines[node], now, &mut self.rng);
         let effects = self.engines[node].effects(now);
         self.perform(node, effects);
         answer
     }
 
-    /// Passes an event to an engine, and performs its effects.
+    /// Passes an event to an engine and performs the actions it returns.
     pub(crate) fn dispatch(&mut self, node: usize, event: EngineEvent) {
         let before = DurableState::from_engine(&self.engines[node]);
-        let effects = self.engines[node].handle(event, Moment::from_ms(self.now), &mut self.rng);
+        let effects = self.engines[node].handle(event, MonotonicTime::from_ms(self.now), &mut self.rng);
         if !DurableState::from_engine(&self.engines[node]).is_covered_by(&before) {
             assert_eq!(effects.first(), Some(&Effect::Save), "what changed is on disk before it is said");
         }
@@ -192,9 +192,9 @@ impl Network {
     pub(crate) fn copy(&mut self, node: usize, to: usize) {
         let (topology, log) = (self.saved[node].clone(), self.logs[node].clone());
         let run = RunId(self.rng.next_u64());
-        self.engines[to] = engine(topology, log, run, Moment::from_ms(self.now));
+        self.engines[to] = engine(topology, log, run, MonotonicTime::from_ms(self.now));
         self.silent[to] = false;
-        let effects = self.engines[to].effects(Moment::from_ms(self.now));
+        let effects = self.engines[to].effects(MonotonicTime::from_ms(self.now));
         self.perform(to, effects);
     }
 
@@ -255,7 +255,7 @@ impl Network {
         members.map(|m| (m.id, m.address, m.config_epoch, m.slots()))
     }
 
-    /// True if all non-silent nodes have the same view.
+    /// True if all responsive nodes have the same view of the cluster.
     pub(crate) fn all_agree(&self) -> bool {
         let mut speaking = (0..self.engines.len()).filter(|&n| !self.silent[n]);
         let Some(first) = speaking.next() else { return true };
@@ -385,7 +385,8 @@ impl DurableState {
         }
     }
 
-    /// True if having `earlier` on disk is sufficient. Slots this node no longer owns are ignored.
+    /// True if this state needs no further save when `earlier` is already on disk. Slots that this node no
+    /// longer owns are ignored.
     fn is_covered_by(&self, earlier: &DurableState) -> bool {
         self.members == earlier.members
             && self.epochs == earlier.epochs

@@ -15,10 +15,10 @@ use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 use std::hash::{BuildHasher, Hasher};
 
-/// Minimum capacity worth shrinking, in records.
+/// Capacity below which the collection is never shrunk, in records.
 const SHRINK_MIN: usize = 64;
 
-/// A keyed element of a [`Dense`].
+/// A keyed element of a [`DenseTable`].
 pub trait Record {
     /// Returns the key, which is unique in its collection.
     fn key(&self) -> &[u8];
@@ -39,7 +39,7 @@ impl Record for Box<[u8]> {
 
 /// A vector of records, indexed by key.
 #[derive(Debug, Clone)]
-pub struct Dense<R> {
+pub struct DenseTable<R> {
     records: Vec<R>,
     index: HashTable<IndexEntry>,
     hasher: RandomState,
@@ -53,7 +53,7 @@ struct IndexEntry {
     at: u32,
 }
 
-/// Result of [`Dense::remove`].
+/// Result of [`DenseTable::remove`].
 #[derive(Debug)]
 pub struct Removed<R> {
     /// The removed record.
@@ -62,10 +62,10 @@ pub struct Removed<R> {
     pub at: usize,
 }
 
-impl<R: Record> Dense<R> {
+impl<R: Record> DenseTable<R> {
     /// Creates an empty collection with room for `capacity` records.
-    pub fn with_capacity(capacity: usize) -> Dense<R> {
-        Dense {
+    pub fn with_capacity(capacity: usize) -> DenseTable<R> {
+        DenseTable {
             records: Vec::with_capacity(capacity),
             index: HashTable::with_capacity(capacity),
             hasher: RandomState::default(),
@@ -205,7 +205,7 @@ mod tests {
     proptest! {
         #[test]
         fn matches_set_model(steps in proptest::collection::vec((any::<bool>(), 0u16..200), 0..600)) {
-            let mut dense = Dense::with_capacity(0);
+            let mut dense = DenseTable::with_capacity(0);
             let mut model = BTreeSet::new();
             for (add, number) in steps {
                 let key = boxed(number);
@@ -232,7 +232,7 @@ mod tests {
             count in 1usize..20,
             changes in proptest::collection::vec((any::<bool>(), 0u16..300), 0..200),
         ) {
-            let mut dense = Dense::with_capacity(0);
+            let mut dense = DenseTable::with_capacity(0);
             (0..300).for_each(|number| dense.push(boxed(number)));
             let mut changes = changes.into_iter();
             let (mut seen, mut cursor) = (BTreeSet::new(), 0);
@@ -259,7 +259,7 @@ mod tests {
 
     #[test]
     fn releases_memory_when_most_records_are_removed() {
-        let mut dense = Dense::with_capacity(0);
+        let mut dense = DenseTable::with_capacity(0);
         (0..10_000).for_each(|number| dense.push(boxed(number)));
         let full = dense.memory_bytes();
         (0..9_990).for_each(|number| assert!(dense.remove(&boxed(number)).is_some()));

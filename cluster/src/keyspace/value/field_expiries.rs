@@ -43,7 +43,8 @@ impl FieldExpiries {
         }
     }
 
-    /// Mirrors a swap-remove in which the field at `last` replaced the one at `position`.
+    /// Updates the expiries after a swap-remove in which the field at `last` replaced the field at
+    /// `position`.
     pub(super) fn swap_remove(&mut self, position: usize, last: usize) {
         self.set(position, self.get(last));
         self.set(last, NEVER);

@@ -3,7 +3,7 @@
 //! Hashes with expiring fields use a separate representation, so other hashes have no overhead.
 
 use super::codec::{self, DecodeError, ValueReader, bytes_at, put_bytes, put_varint, varint_len};
-use super::dense::{Dense, Record};
+use super::dense::{DenseTable, Record};
 use super::field_expiries::FieldExpiries;
 use super::heap::allocation_size;
 use super::packed::ForwardPacked;
@@ -29,14 +29,14 @@ pub struct Hash {
 enum Repr {
     /// Alternating names and values, in insertion order.
     Packed(ForwardPacked),
-    Indexed(Box<Dense<Field>>),
+    Indexed(Box<DenseTable<Field>>),
     Expiring(Box<ExpiringHash>),
 }
 
 /// A hash with expiring fields.
 #[derive(Debug, Clone)]
 struct ExpiringHash {
-    fields: Dense<Field>,
+    fields: DenseTable<Field>,
     deadlines: FieldExpiries,
     /// When the partition next checks the hash for expiry, in Unix milliseconds, or [`NEVER`].
     scheduled: u64,
@@ -114,7 +114,7 @@ impl Hash {
     pub fn memory_bytes(&self) -> usize {
         match &self.repr {
             Repr::Packed(packed) => packed.memory_bytes(),
-            Repr::Indexed(dense) => size_of::<Dense<Field>>() + dense.memory_bytes(),
+            Repr::Indexed(dense) => size_of::<DenseTable<Field>>() + dense.memory_bytes(),
             Repr::Expiring(expiring) => {
                 size_of::<ExpiringHash>() + expiring.fields.memory_bytes() + expiring.deadlines.memory_bytes()
             }
@@ -247,8 +247,8 @@ impl Hash {
     }
 
     /// Sets [`Hash::scheduled_at`] to the earliest expiry, but no earlier than `not_before`. Returns the old
-    /// and new times if the hash has expiries or just lost its last one, in which case it reverts to the
-    /// plain form.
+    /// and new times if the hash has expiring fields or its last expiry was just removed. In the latter case,
+    /// the hash reverts to the regular representation.
     #[inline]
     pub(in crate::keyspace) fn reschedule(&mut self, not_before: u64) -> Option<(u64, u64)> {
         let Repr::Expiring(expiring) = &mut self.repr else { return None };
@@ -330,7 +330,7 @@ impl Hash {
         let count = reader.count(2)?;
         let mut hash = Hash::new();
         if count > HASH_PACKED_ENTRIES_MAX {
-            hash.repr = Repr::Indexed(Box::new(Dense::with_capacity(count)));
+            hash.repr = Repr::Indexed(Box::new(DenseTable::with_capacity(count)));
         }
         for _ in 0..count {
             if !hash.set(reader.bytes()?, reader.bytes()?) {
@@ -353,14 +353,14 @@ impl Hash {
         self.repr = Repr::Indexed(Box::new(self.take_fields()));
     }
 
-    /// Takes all fields in indexed form, without their expiries.
-    fn take_fields(&mut self) -> Dense<Field> {
+    /// Moves all fields out of the hash as an indexed collection, without their expiries.
+    fn take_fields(&mut self) -> DenseTable<Field> {
         let old = std::mem::take(self);
         match old.repr {
             Repr::Indexed(dense) => *dense,
             Repr::Expiring(expiring) => expiring.fields,
             Repr::Packed(_) => {
-                let mut dense = Dense::with_capacity(old.len() + 1);
+                let mut dense = DenseTable::with_capacity(old.len() + 1);
                 old.iter().for_each(|(name, value)| dense.push(Field::new(name, value)));
                 dense
             }
@@ -451,7 +451,7 @@ mod tests {
         }
 
         #[test]
-        fn expiries_stay_with_their_fields(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
+        fn field_expiries_remain_attached_to_correct_fields(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
             let (mut hash, mut model) = (Hash::new(), BTreeMap::new());
             for (step, n, time) in steps {
                 match step {

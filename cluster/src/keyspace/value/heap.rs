@@ -14,7 +14,7 @@ pub const fn allocation_size(bytes: usize) -> usize {
 }
 
 /// Reserves `more` bytes. Grows to the next size class instead of doubling, because small collections are
-/// read-mostly and every key would pay for the spare capacity.
+/// rarely modified and spare capacity would add overhead to every key.
 pub fn reserve(bytes: &mut Vec<u8>, more: usize) {
     if bytes.capacity() - bytes.len() < more {
         bytes.reserve_exact(allocation_size(bytes.len() + more) - bytes.len());

@@ -1,4 +1,5 @@
-//! A small sorted set of integers. Each takes two, four or eight bytes, depending on the largest.
+//! A small sorted set of integers. Each element takes two, four or eight bytes, depending on the widest value
+//! in the set.
 
 use super::heap::allocation_size;
 

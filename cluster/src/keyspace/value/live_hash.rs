@@ -1,7 +1,7 @@
 //! A read view of a hash that hides expired fields.
 //!
-//! A primary removes expired fields before a command sees the hash. A replica must keep them until its
-//! primary removes them, so it hides them instead.
+//! A primary removes expired fields before a command accesses the hash. A replica must keep them until the
+//! removal is replicated, so it hides them instead.
 
 use super::Hash;
 

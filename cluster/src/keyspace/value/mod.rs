@@ -72,7 +72,7 @@ macro_rules! types {
             ///
             /// # Errors
             ///
-            /// The tag is unknown, or the value is corrupt or empty. The message indicates which.
+            /// The tag is unknown, or the value is corrupt or empty. The error message gives the cause.
             pub fn decode(tag: u8, bytes: &[u8]) -> Result<Value, String> {
                 let value: Value = match tag {
                     $($tag => $type::decode(bytes).map_err(|error| format!("{}: {error}", $name))?.into(),)*

@@ -1,7 +1,8 @@
 //! Strings packed into one allocation: an entire small collection, or one node of a long list.
 //!
-//! Each entry is a length, the bytes, and a back length, allowing traversal in both directions. Strings up to
-//! 127 bytes have just two bytes of overhead. A gap at the front makes prepending cheap too.
+//! Each entry consists of a length prefix, the bytes, and a length suffix, allowing traversal in both
+//! directions. Strings up to 127 bytes have just two bytes of overhead. Free space at the front makes
+//! prepending cheap too.
 
 use super::codec::{VARINT_BYTES_MAX, put_varint, varint_at, varint_len};
 use super::heap::{allocation_size, reserve};
@@ -9,17 +10,17 @@ use super::heap::{allocation_size, reserve};
 /// A sequence of strings in one allocation. A [`Position`] is valid until the next mutation.
 #[derive(Debug, Clone, Default)]
 pub struct PackedStrings<const TWO_WAY: bool> {
-    /// The front gap, then the entries.
+    /// Free space reserved for prepending, followed by the entries.
     bytes: Vec<u8>,
-    /// Length of the gap, which is the offset of the first entry.
+    /// Offset of the first entry, which equals the amount of free space at the front.
     start: usize,
     len: usize,
 }
 
-/// Strings that can be read from both ends.
+/// Packed strings that can be traversed in both directions.
 pub type Packed = PackedStrings<true>;
 
-/// Forward-only strings without back lengths, used by hashes and sets.
+/// Packed strings without length suffixes, which can only be traversed forward. Used by hashes and sets.
 pub type ForwardPacked = PackedStrings<false>;
 
 /// Offset of an entry, or the end of the last one.
@@ -42,7 +43,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         self.len == 0
     }
 
-    /// Returns the encoded size of all entries, excluding the gap and spare capacity.
+    /// Returns the encoded size of all entries, excluding unused space at either end of the buffer.
     pub fn entry_bytes(&self) -> usize {
         self.bytes.len() - self.start
     }
@@ -64,7 +65,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         self.len += 1;
     }
 
-    /// Returns the position of the first entry, or the end.
+    /// Returns the position of the first entry, or the end position if there are no entries.
     pub const fn first(&self) -> Position {
         Position(self.start)
     }
@@ -112,7 +113,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         at
     }
 
-    /// Returns the position `count` entries ahead, or the end.
+    /// Returns the position `count` entries ahead, or the end position if too few entries remain.
     pub fn advance(&self, mut at: Position, count: usize) -> Position {
         for _ in 0..count {
             let Some((_, next)) = self.entry(at) else { break };
@@ -177,12 +178,13 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         }
         let before = at.0 - self.start;
         self.bytes.drain(at.0..end.0);
-        // `tighten` may remove the front gap, so the position is relative to the first entry.
+        // `maybe_shrink` may remove the free space at the front, so compute the position relative to the
+        // first entry.
         self.maybe_shrink();
         Position(self.start + before)
     }
 
-    /// Releases the gap and spare capacity.
+    /// Releases unused space at both ends of the buffer.
     pub fn shrink(&mut self) {
         if self.start > 0 {
             self.bytes.drain(..self.start);
@@ -196,7 +198,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         PackedIter { packed: self, front: self.first(), back: self.end() }
     }
 
-    /// Returns the size of the back length for a string of `length` bytes.
+    /// Returns the size of the length suffix for a string of `length` bytes.
     const fn back_bytes(length: usize) -> usize {
         if TWO_WAY { varint_len(length as u64) } else { 0 }
     }
@@ -218,7 +220,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         self.bytes.splice(begin..end, encoded);
     }
 
-    /// Frees memory after a removal if the allocation is more than four times too large.
+    /// Frees memory after a removal if the allocation is more than four times the required size.
     fn maybe_shrink(&mut self) {
         let live = self.entry_bytes();
         if self.len == 0 {
@@ -341,7 +343,7 @@ impl DoubleEndedIterator for PackedIter<'_> {
     }
 }
 
-/// Decodes the back length at the end of `bytes`.
+/// Decodes the length suffix at the end of `bytes`.
 fn back_length(bytes: &[u8]) -> Option<usize> {
     let mut reversed = [0; VARINT_BYTES_MAX];
     let mut count = 0;

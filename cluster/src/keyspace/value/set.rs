@@ -2,7 +2,7 @@
 //! others are indexed.
 
 use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
-use super::dense::Dense;
+use super::dense::DenseTable;
 use super::int_set::IntSet;
 use super::packed::ForwardPacked;
 use shared::limits::{SET_INTEGERS_MAX, SET_PACKED_BYTES_MAX, SET_PACKED_ENTRIES_MAX};
@@ -18,7 +18,7 @@ pub struct Set {
 enum Repr {
     Integers(IntSet),
     Packed(ForwardPacked),
-    Indexed(Box<Dense<Box<[u8]>>>),
+    Indexed(Box<DenseTable<Box<[u8]>>>),
 }
 
 impl Default for Set {
@@ -61,7 +61,7 @@ impl Set {
         match &self.repr {
             Repr::Integers(integers) => integers.memory_bytes(),
             Repr::Packed(packed) => packed.memory_bytes(),
-            Repr::Indexed(dense) => size_of::<Dense<Box<[u8]>>>() + dense.memory_bytes(),
+            Repr::Indexed(dense) => size_of::<DenseTable<Box<[u8]>>>() + dense.memory_bytes(),
         }
     }
 
@@ -167,7 +167,7 @@ impl Set {
         let count = reader.count(1)?;
         let mut set = Set::new();
         if count > SET_INTEGERS_MAX.max(SET_PACKED_ENTRIES_MAX) {
-            set.repr = Repr::Indexed(Box::new(Dense::with_capacity(count)));
+            set.repr = Repr::Indexed(Box::new(DenseTable::with_capacity(count)));
         }
         for _ in 0..count {
             if !set.add(reader.bytes()?) {
@@ -189,13 +189,13 @@ impl Set {
     }
 
     fn convert_to_indexed(&mut self) {
-        let mut dense = Dense::with_capacity(self.len() + 1);
+        let mut dense = DenseTable::with_capacity(self.len() + 1);
         self.iter().for_each(|member| dense.push(Box::from(&*member)));
         self.repr = Repr::Indexed(Box::new(dense));
     }
 }
 
-/// A member as bytes: borrowed from the set, or the digits of an integer.
+/// A set member as bytes, either borrowed from the set or formatted from an integer.
 #[derive(Debug, Clone, Copy)]
 pub struct SetMember<'a> {
     form: MemberRepr<'a>,

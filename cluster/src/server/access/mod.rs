@@ -57,7 +57,8 @@ pub fn check(
 ///
 /// # Errors
 ///
-/// The request is a script from a restricted user. Only this node could check the commands it calls.
+/// Fails if the request is a script from a restricted user, because only this node can check permissions for
+/// the commands that the script calls.
 pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result<(), CommandError> {
     if session.rights.is_some() && spec.group == CommandGroup::Scripting {
         return Err(CommandError::text(
@@ -139,14 +140,14 @@ pub fn log_in(node: &Node, session: &mut Session, name: &[u8]) {
     load_permissions(node, session);
 }
 
-/// Resets a session to a new connection's user and permissions.
+/// Resets a session's user and permissions to the defaults for a new connection.
 pub fn log_out(node: &Node, session: &mut Session) {
     log_in(node, session, DEFAULT);
     session.authenticated = is_passwordless(node);
 }
 
-/// Reloads a session's permissions if a user has changed. Call before and after a batch, since it may have
-/// subscribed with stale permissions after [`close_revoked`] ran.
+/// Reloads a session's permissions if a user has changed. Call this both before and after a batch, since the
+/// batch may have subscribed with stale permissions after [`close_revoked`] ran.
 #[inline]
 pub fn refresh(node: &Node, session: &mut Session) {
     if session.users_version != node.users.version(&node.keyspace.globals) {
@@ -181,8 +182,8 @@ pub(super) fn record_blocked_request(session: &Session, found: ResolvedCommand, 
     }
 }
 
-/// Applies this session's change to all connections. Returns true if its own must close, which is left to the
-/// caller so the reply is still sent.
+/// Applies an ACL change made by this session to all connections. Returns true if this session's own
+/// connection must be closed. Closing it is left to the caller so that the reply is still sent.
 pub fn enforce(node: &Node, session: &mut Session) -> bool {
     load_permissions(node, session);
     close_revoked(node, Some(session.client.id));
@@ -199,8 +200,8 @@ pub(super) fn close_revoked(node: &Node, spared: Option<u64>) {
     }
 }
 
-/// Returns true if a client's user was deleted or lost permission for something ongoing: a subscription,
-/// MONITOR, or a blocked request.
+/// Returns true if a client's user was deleted or no longer has permission for an active subscription,
+/// MONITOR session or blocked request.
 fn is_revoked(users: &UserTable, client: &ClientInfo) -> bool {
     let Some(user) = users.get(&*client.user.lock()) else { return true };
     let may_listen = |scope, name: &[u8]| {
@@ -215,8 +216,9 @@ fn is_revoked(users: &UserTable, client: &ClientInfo) -> bool {
     !keeps_all
 }
 
-/// Warns about each user overridden by a stored change, if the config defines it or a users file exists. An
-/// operator may have edited those and expect the edit to apply.
+/// Logs a warning for each user that is overridden by a stored ACL change, if the user is defined in the
+/// config or an ACL file is in use. An operator may have edited either file and expect the edit to take
+/// effect.
 pub fn warn_of_overrides(node: &Node) {
     let is_expected = |name: &&Vec<u8>| node.config().aclfile.is_some() || node.users.is_configured(name);
     for name in node.users.overridden_names(&node.keyspace.globals).iter().filter(is_expected) {

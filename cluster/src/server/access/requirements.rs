@@ -1,4 +1,4 @@
-//! The permissions a request requires: command, databases, keys and channels.
+//! The permissions needed to run a request: its command, databases, keys and channels.
 
 use std::ops::Range;
 use std::sync::{LazyLock, OnceLock};
@@ -20,7 +20,8 @@ pub static CATALOG: LazyLock<Catalog> = LazyLock::new(|| {
 /// Catalog indices of a command and its subcommands.
 type CatalogIndices = (Option<usize>, Range<usize>);
 
-/// Lazily computed indices for each command table row. The catalog has at least as many rows.
+/// Lazily computed catalog indices for each row of the command table. The catalog has at least as many rows
+/// as the table.
 static PLACES: LazyLock<Vec<OnceLock<CatalogIndices>>> =
     LazyLock::new(|| vec![OnceLock::new(); CATALOG.0.len()]);
 
@@ -31,7 +32,7 @@ pub struct Denial {
     pub denied: DenialReason,
     /// The object's name.
     pub object: Vec<u8>,
-    /// The SORT option, if the object is its pattern.
+    /// The SORT option whose pattern was denied, if any.
     pub sort_option: Option<&'static str>,
 }
 
@@ -131,9 +132,9 @@ impl AccessRequest<'_> {
         };
         match self.facts.name {
             "invalidate|start" => return removes(2),
-            // Its key only identifies a slot.
+            // This command's key argument is only used to identify a slot.
             "delmatch" => return removes(3),
-            // Its key is a cursor.
+            // This command's key argument is actually a cursor.
             "clusterscan" => return None,
             _ => {}
         }

@@ -11,7 +11,7 @@ use super::{CommandEntry, Handler, SessionContext};
 use crate::command::flag::{ASKING, MOVABLE_KEYS, NO_MULTI, SECRET, WRITE};
 use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply};
 use crate::peer::MigrationTarget;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::slot_migration::migrate_keys::{Migration, migrate as run};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -21,7 +21,7 @@ const TIMEOUT_MS: i64 = 1_000;
 
 /// This module's command.
 pub const COMMANDS: &[CommandEntry] = &[CommandEntry {
-    // It waits for another node, so it cannot run while EXEC holds locks.
+    // MIGRATE waits for another node, so it cannot run while EXEC holds locks.
     spec: CommandGroup::Generic.spec(
         "migrate",
         -6,
@@ -52,7 +52,7 @@ fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) 
     context.node.workers.spawn(async move {
         run(&node, migration, done).await;
     });
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         let mut reply = Vec::new();
         match migrated.await {
             Ok(Ok(0)) => write::simple(&mut reply, "NOKEY"),

@@ -54,12 +54,13 @@ pub struct ResolvedCommand {
     pub handler: Handler,
     /// Index in the command table.
     pub index: usize,
-    /// Row of the first subcommand, if any. The rest follow it.
+    /// The statistics row of the first subcommand, if any. The other subcommands use the rows after it.
     first_member: Option<u16>,
 }
 
 impl ResolvedCommand {
-    /// Returns a request's stats row: its subcommand's, or else [`ResolvedCommand::index`].
+    /// Returns the statistics row for a request's subcommand, or [`ResolvedCommand::index`] if there is no
+    /// subcommand.
     #[inline]
     pub fn row(&self, args: &Args<'_>) -> usize {
         let member = self

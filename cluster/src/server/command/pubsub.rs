@@ -209,7 +209,8 @@ fn subscribe_generic(
         let count = subscription.subscribe(scope, name);
         confirm(reply, kind, Some(name), count);
     }
-    // Sharded messages are published on this node, so other nodes need not know about the subscription.
+    // Sharded messages are published on this node, so the subscription does not need to be advertised to
+    // other nodes.
     if let (Some(bus), SubscriptionKind::Channel | SubscriptionKind::Pattern) = (&context.node.bus, scope) {
         session.new_subscriptions = bus.unconfirmed_interest();
     }
@@ -246,8 +247,8 @@ fn unsubscribe_generic(
         let count = context.session.subscription.as_ref().map_or(0, |s| s.unsubscribe(scope, &name));
         confirmed.push((name, count));
     }
-    // No message on the channel may follow the confirmation, so flush pending ones first. Inside EXEC they
-    // would mix with the replies, so they stay queued.
+    // No message on the channel may follow the confirmation, so flush pending messages first. Inside EXEC
+    // they would be interleaved with the replies, so they stay queued.
     if context.effects.is_some() {
         context.session.client.outbox.take().iter().for_each(|message| reply.encoded(message));
     }

@@ -8,7 +8,7 @@ use crate::commit::{self, eviction};
 use crate::config::Config;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::session::Session;
 
 /// A command's view of the connection and node.
@@ -19,12 +19,12 @@ pub struct SessionContext<'c> {
     pub config: &'c Config,
     /// Connection state.
     pub session: &'c mut Session,
-    /// The request's clock.
+    /// The time at which the request runs.
     pub clock: Clock,
     /// The connection's command buffers. `None` inside EXEC, which is already using them.
     pub(crate) effects: Option<&'c mut PendingEffects>,
     close: bool,
-    blocked_on: Option<BlockedOn>,
+    blocked_on: Option<BlockReason>,
 }
 
 impl<'c> SessionContext<'c> {
@@ -52,7 +52,7 @@ impl<'c> SessionContext<'c> {
         })
     }
 
-    /// Modifies a global. Also works inside EXEC.
+    /// Modifies a global value. Also works inside EXEC.
     ///
     /// # Errors
     ///
@@ -75,13 +75,13 @@ impl<'c> SessionContext<'c> {
         self.close = true;
     }
 
-    /// Blocks the client on an event, which produces the reply.
-    pub fn block_on(&mut self, event: BlockedOn) {
+    /// Blocks the client until an event occurs. The reply is produced at that point.
+    pub fn block_on(&mut self, event: BlockReason) {
         self.blocked_on = Some(event);
     }
 
     /// Returns whether to close the connection, and the blocking event, if any.
-    pub(crate) fn finish(self) -> (bool, Option<BlockedOn>) {
+    pub(crate) fn finish(self) -> (bool, Option<BlockReason>) {
         (self.close, self.blocked_on)
     }
 }

@@ -7,7 +7,7 @@ use crate::command::{Args, CommandError, Reply};
 pub struct Subcommand {
     /// Lowercase name.
     pub name: &'static str,
-    /// Argument count, including both names. A negative value is a minimum.
+    /// Number of arguments, including the command and subcommand names. A negative value indicates a minimum.
     pub arity: i16,
     /// The handler.
     pub handler: SessionHandler,

@@ -13,7 +13,7 @@ use crate::commit::route::{self, Route};
 use crate::config::Config;
 use crate::keyspace::database::Database;
 use crate::server::access::{self, Context};
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::monitor::Caller;
 use crate::server::scripting::eval::{self, ScriptEnv};
 use crate::server::session::{Transaction, Watch};
@@ -71,7 +71,7 @@ fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     let Watch { flag, keys, .. } = &mut context.session.watch;
     for name in args.from(1) {
         let key = &*context.session.database.stored_key(name);
-        // Remove an expired key first, or its removal after WATCH would count as a change.
+        // Remove the key first if it has expired. Otherwise its removal after WATCH would count as a change.
         if let Some(effects) = &mut context.effects {
             commit::expire_key(context.node, effects, key, context.clock.now_ms);
         }
@@ -100,7 +100,7 @@ fn exec(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
     }
     watch.clear(&context.node.keyspace);
     if let Some(duration) = context.session.sleep_after_exec.take() {
-        context.block_on(BlockedOn::Reply(Box::pin(async move {
+        context.block_on(BlockReason::Reply(Box::pin(async move {
             rustidocs_runtime::time::sleep(duration).await;
             Vec::new()
         })));
@@ -178,8 +178,8 @@ pub fn selected_database(found: ResolvedCommand, args: &Args<'_>, config: &Confi
     (found.spec.name == "select").then(|| Database::parse(args, 1, config.databases).ok()).flatten()
 }
 
-/// Returns the requests with their keys in stored form, where that differs. Only migrating slots need these
-/// before execution, so there are none outside cluster mode.
+/// Returns the requests with their keys converted to the storage format, if that format differs. They are
+/// only needed before execution when a slot is migrating, so the result is empty outside cluster mode.
 fn stored_requests(context: &SessionContext<'_>, transaction: &Transaction) -> Vec<Option<OwnedRequest>> {
     if !context.config.cluster_enabled {
         return Vec::new();
@@ -192,8 +192,9 @@ fn stored_requests(context: &SessionContext<'_>, transaction: &Transaction) -> V
     stored.collect()
 }
 
-/// Fails if the node's state, which may have changed since queuing, forbids any command in the transaction.
-/// Otherwise returns false if its scripts will be out of memory.
+/// Fails if any command in the transaction is not allowed in the node's current state, which may have changed
+/// since the command was queued. Otherwise returns false if the transaction's scripts will run while the node
+/// is out of memory.
 fn check_state(context: &mut SessionContext<'_>, transaction: &Transaction) -> Result<bool> {
     let specs = || transaction.queue.iter().map(|(found, _)| found.spec);
     specs().try_for_each(|spec| context.node.check_state(spec, context.config))?;

@@ -1,4 +1,4 @@
-//! Blocking between a connection's requests.
+//! Handles the cases in which a connection blocks between requests.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -22,7 +22,7 @@ use crate::proxy::forwarded_wait::ForwardedWrites;
 use crate::pubsub::outbox::OutboxPoll;
 use crate::replication::feed::{self, ReplicaState};
 use crate::server::barrier::{self, Barrier, ReplyDependencies};
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::command::table;
 use crate::server::dispatch::BatchOutcome;
 use crate::server::session::ReplyMode;
@@ -70,8 +70,10 @@ impl Connection {
         let barrier = poll_fn(|cx| self.poll_sent(cx)).await?;
         self.wait_for_barriers(barrier).await?;
         let Some(blocked_on) = blocked_on else { return Ok(()) };
-        let waits =
-            matches!(blocked_on, BlockedOn::Reply(_) | BlockedOn::ClientPause(_) | BlockedOn::Dedicated(_));
+        let waits = matches!(
+            blocked_on,
+            BlockReason::Reply(_) | BlockReason::ClientPause(_) | BlockReason::Dedicated(_)
+        );
         self.session.client.waits.store(waits, Ordering::Relaxed);
         let ended = self.wait_for_event(blocked_on).await;
         self.session.client.waits.store(false, Ordering::Relaxed);
@@ -79,18 +81,18 @@ impl Connection {
         ended
     }
 
-    async fn wait_for_event(&mut self, blocked_on: BlockedOn) -> Result<(), CloseReason> {
+    async fn wait_for_event(&mut self, blocked_on: BlockReason) -> Result<(), CloseReason> {
         match blocked_on {
-            BlockedOn::Keys(wait) => self.wait_for_keys(wait).await,
-            BlockedOn::Reply(reply) => {
+            BlockReason::Keys(wait) => self.wait_for_keys(wait).await,
+            BlockReason::Reply(reply) => {
                 let reply = self.drive_until(reply).await?;
                 self.reply(&reply);
                 Ok(())
             }
-            BlockedOn::Dedicated(request) => self.run_dedicated(*request).await,
-            BlockedOn::ReplicaLink(replica) => self.feed(*replica).await,
-            BlockedOn::SlotImport(offer) => self.import(*offer).await,
-            BlockedOn::SlotTransfer(slot, until) => {
+            BlockReason::Dedicated(request) => self.run_dedicated(*request).await,
+            BlockReason::ReplicaLink(replica) => self.feed(*replica).await,
+            BlockReason::SlotImport(offer) => self.import(*offer).await,
+            BlockReason::SlotTransfer(slot, until) => {
                 let node = Arc::clone(&self.node);
                 let mut changes = node.view.changes();
                 let settled = async {
@@ -99,17 +101,17 @@ impl Connection {
                 };
                 self.drive_until(async { time::timeout_at(until, settled).await.ok() }).await.map(drop)
             }
-            BlockedOn::OwnThread(slow) => {
+            BlockReason::OwnThread(slow) => {
                 let suspend = Box::pin(self.run_slow_script(slow)).await?;
                 Box::pin(self.wait(suspend)).await
             }
-            BlockedOn::SlowScript(until) => {
+            BlockReason::SlowScript(until) => {
                 let node = Arc::clone(&self.node);
                 self.drive_until(async { time::timeout_at(until, node.scripts.wait_idle()).await.ok() })
                     .await
                     .map(drop)
             }
-            BlockedOn::ClientPause(until) => {
+            BlockReason::ClientPause(until) => {
                 let mut pauses = self.node.clients.watch_pause();
                 let over = async {
                     let ended = pauses.wait_for(Option::is_none);
@@ -173,7 +175,7 @@ impl Connection {
         Err(CloseReason::Gone)
     }
 
-    /// Holds replies until a barrier clears. If it fails, they are never sent.
+    /// Holds replies until a barrier's condition is met. If the barrier fails, the replies are never sent.
     async fn wait_for_barriers(
         &mut self,
         barriers: impl IntoIterator<Item = Barrier>,

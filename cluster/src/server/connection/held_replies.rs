@@ -1,7 +1,8 @@
 //! Holds replies until their writes have been sent to the replicas (`node/send_progress`).
 //!
-//! The first waiting connection yields to all other ready ones before requesting a log write, so one write
-//! covers them all. The links then send it and wake the waiters.
+//! The first waiting connection yields to all other ready connections before requesting a log write, so that
+//! a single write covers them all. The replication links then send the new records and wake the waiting
+//! connections.
 
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
@@ -16,8 +17,8 @@ use crate::node::send_progress::SendState;
 use crate::pubsub::outbox::OutboxPoll;
 use crate::server::barrier::{self, Barrier};
 
-/// Maximum time replies wait for a stalled disk, in milliseconds. After that, they are sent ahead of their
-/// writes.
+/// Maximum time that replies wait for a stalled disk, in milliseconds. After that, the replies are sent even
+/// though their writes have not been sent to the replicas.
 const SENT_MS_MAX: u64 = 500;
 
 /// The state of held replies.

@@ -11,7 +11,8 @@ use crate::server::scripting::slow::SlowScriptGuard;
 use crate::server::session::Session;
 
 impl Connection {
-    /// Reruns the first buffered request and returns what its reply must wait for.
+    /// Reruns the first buffered request and returns the conditions that must be met before its reply is
+    /// sent.
     pub(super) async fn run_slow_script(&mut self, slow: SlowScriptGuard) -> Result<Suspension, CloseReason> {
         let node = Arc::clone(&self.node);
         let _turn = node.scripts.turn.lock().await;

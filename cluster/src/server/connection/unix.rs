@@ -10,7 +10,7 @@ use tokio::io::AsyncWriteExt;
 use super::{Connection, REFUSAL_MS, Socket, new_session, rejection_reason};
 use crate::node::Node;
 
-/// Placeholder address for these clients. It is local, so protected mode allows it.
+/// Placeholder address for Unix socket clients. It is a local address, so protected mode allows it.
 const PEER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
 /// Serves a connection until it closes. `local` is an address the node can use to forward requests to itself.

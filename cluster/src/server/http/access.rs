@@ -1,7 +1,8 @@
 //! HTTP access control: passwords, protected mode, and cross-site requests.
 //!
-//! Any web page can make a browser send requests to localhost. With a password this is harmless, since
-//! browsers never attach bearer tokens automatically. Without one, the node rejects page-initiated requests.
+//! Any web page can make a browser send requests to localhost. If a password is set, this is harmless, since
+//! browsers never attach bearer tokens automatically. If no password is set, the node rejects requests
+//! initiated by web pages.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -48,8 +49,8 @@ pub(super) fn check(exchange: &RequestContext, needs: RequiredCredential) -> Res
     if needs == RequiredCredential::MetricsToken { check_command(exchange, "info") } else { Ok(()) }
 }
 
-/// Authenticates a request by `PASSWORD` (default user) or `USER:PASSWORD` and returns the user. Passwordless
-/// users cannot be selected, since a web page could do that too.
+/// Authenticates a request with `PASSWORD` (default user) or `USER:PASSWORD` and returns the user. A request
+/// cannot select a user that has no password, because any web page could then act as that user.
 pub(super) fn authenticated_user(node: &Node, headers: &HeaderMap, peer: SocketAddr) -> Option<Vec<u8>> {
     let token = bearer_token(headers)?;
     let named =
@@ -59,7 +60,8 @@ pub(super) fn authenticated_user(node: &Node, headers: &HeaderMap, peer: SocketA
     };
     let shown = std::iter::once((DEFAULT, token)).chain(named).find(is_right);
     if shown.is_none() && !constant_time_eq(node.config().metrics_token.as_bytes(), token) {
-        // The text before the colon may be part of a password, unless it is a username.
+        // Only log the text before the colon if it is a known username, since it could otherwise be part of a
+        // password.
         let user = named.map(|(name, _)| name).filter(|name| access::user(node, name).is_some());
         let (object, user) = (b"HTTP".to_vec(), user.unwrap_or(DEFAULT).to_vec());
         access::record(
@@ -71,7 +73,7 @@ pub(super) fn authenticated_user(node: &Node, headers: &HeaderMap, peer: SocketA
     shown.map(|(name, _)| name.to_vec())
 }
 
-/// Rejects a request if its user cannot run the command equivalent to its path.
+/// Rejects a request if the user is not allowed to run the command that corresponds to the request path.
 pub(super) fn check_command(exchange: &RequestContext, name: &str) -> Result<()> {
     if access::user(&exchange.node, &exchange.user).is_some_and(|user| has_command(&user, name)) {
         return Ok(());
@@ -111,7 +113,7 @@ fn bearer_token(headers: &HeaderMap) -> Option<&[u8]> {
 /// True if the request is addressed to this node. A page can point its own hostname at 127.0.0.1 (DNS
 /// rebinding), making the node look same-origin; only `Host` reveals this.
 fn is_own_host(config: &Config, headers: &HeaderMap) -> bool {
-    // Browsers always send it.
+    // Browsers always send the `Host` header.
     let Some(host) = headers.get(HOST) else { return true };
     let Ok(authority) = Authority::try_from(host.as_bytes()) else { return false };
     let host = authority.host();

@@ -29,9 +29,9 @@ pub(super) struct RequestContext {
     pub(super) head: Parts,
     pub(super) peer: SocketAddr,
     pub(super) local: SocketAddr,
-    /// The user its commands run as.
+    /// The user that the request's commands run as.
     pub(super) user: Vec<u8>,
-    /// True if the request supplied that user's password.
+    /// True if the request supplied the password for `user`.
     pub(super) has_password: bool,
 }
 

@@ -17,7 +17,7 @@ use crate::command::string::condition::{digest_of, is_digest};
 enum Tags<'h> {
     /// `*`: any value.
     Any,
-    /// The digests in its ETags, excluding any that could never match.
+    /// The digests from the header's ETags, excluding any that could never match.
     Digests(Vec<&'h str>),
 }
 
@@ -126,7 +126,7 @@ pub(super) async fn read_value(exchange: &RequestContext, body: Incoming) -> Res
     }
 }
 
-/// Returns the digest for a write precondition. Commands can only compare against one.
+/// Returns the digest for a write precondition. Commands can only compare against a single digest.
 fn single_digest<'h>(digests: &[&'h str]) -> Result<Option<&'h [u8]>> {
     if digests.len() > 1 {
         return Err(HttpError::bad_request("A write accepts one ETag, not a list."));

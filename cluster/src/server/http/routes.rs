@@ -40,8 +40,8 @@ pub(super) async fn handle(exchange: &RequestContext, body: Incoming) -> Result 
         access::check_command(exchange, "debug")?;
         return if method == "GET" { profile(exchange, name).await } else { Err(method_not_allowed("GET")) };
     }
-    // An image on a web page triggers a GET that may have no header revealing its origin. Only a password
-    // distinguishes it from an API client's GET.
+    // An image on a web page triggers a GET request that may have no header identifying its origin. Only a
+    // password distinguishes that request from one sent by an API client.
     let may_write = method == "POST" || method == "GET" && exchange.has_password;
     match (path, method) {
         ("/livez", "GET" | "HEAD") => Ok(response(StatusCode::OK, TEXT, "ok\n")),

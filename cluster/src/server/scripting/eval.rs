@@ -14,7 +14,7 @@ use crate::commit::route::Route;
 use crate::commit::{self, Transaction};
 use crate::node::Node;
 use crate::node::scripts::Script;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::command::{ResolvedCommand, SessionContext, table};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -35,11 +35,11 @@ pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
         Some(slot) if !is_alone => Route::Slot(slot),
         _ => Route::Growing(Vec::new()),
     };
-    // Only a migrating slot needs the stored keys before the script runs.
+    // The keys are only needed in their stored form before the script runs if the slot is migrating.
     let stored =
         config.cluster_enabled.then(|| context.session.database.stored_request(spec, &args)).flatten();
     let declared = std::iter::once((spec, stored.as_ref().map_or(args, OwnedRequest::args)));
-    // Removing a key is an effect, which would force the script to hold its locks.
+    // Removing an expired key counts as a write, which would force the script to keep holding its locks.
     let keeps_expired = is_alone || node.clients.current_pause().is_some();
     let mut result = Ok(());
     commit::run_all(node, effects, declared, &route, Clock { keeps_expired, ..context.clock }, |running| {
@@ -62,7 +62,8 @@ pub struct ScriptEnv {
 ///
 /// # Errors
 ///
-/// The script did not start: it is unknown or malformed, or the node does not allow what its flags declare.
+/// Fails without starting the script if it is unknown or malformed, or if its flags declare behavior that the
+/// node does not allow.
 pub fn run(
     context: &mut SessionContext<'_>,
     running: &mut Transaction<'_>,
@@ -95,7 +96,8 @@ pub fn run(
     })
 }
 
-/// Returns the script for `source` and caches it, until SCRIPT FLUSH if `stays` is set.
+/// Returns the script for `source` and caches it. If `stays` is set, the script remains cached until SCRIPT
+/// FLUSH.
 ///
 /// # Errors
 ///
@@ -133,7 +135,8 @@ pub fn with_source(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64
     Some(OwnedRequest::from_words(words.into_iter()))
 }
 
-/// Returns true if a request's script or function is read-only, by command or by flags.
+/// Returns true if a request's script or function is read-only, because of either the command used or the
+/// script's flags.
 pub fn is_read_only(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> bool {
     let flags = match spec.name {
         "eval" => header::script_flags(args.at(1)).ok().flatten(),
@@ -168,7 +171,7 @@ fn declared_slot(context: &SessionContext<'_>, spec: &CommandSpec, args: &Args<'
     has_keys.then(|| Slot::for_key(args.at(3)))
 }
 
-/// Rejects code whose flags require more than the node currently allows.
+/// Rejects a script or function whose flags are incompatible with the node's current state.
 fn check_flags(
     context: &SessionContext<'_>,
     spec: &CommandSpec,
@@ -226,7 +229,7 @@ fn call(
     }
     if let Some(slow) = restart {
         reply.discard();
-        context.block_on(BlockedOn::OwnThread(slow));
+        context.block_on(BlockReason::OwnThread(slow));
     } else if let Err(failure) = result {
         let (error, stats) = (CommandError::owned(failure.text), &context.node.stats);
         reply.error(&error);

@@ -1,4 +1,5 @@
-//! FUNCTION: function libraries. Their sources are a shard global, so they are persisted and replicated.
+//! FUNCTION: function libraries. Their source code is stored as a shard-wide global value, so it is persisted
+//! and replicated.
 
 use std::collections::BTreeSet;
 
@@ -34,11 +35,11 @@ pub(super) fn function(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
 /// The policy for existing libraries when adding new ones.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Policy {
-    /// Keep them and reject duplicate names.
+    /// Keep the existing libraries and reject duplicate names.
     Append,
-    /// Replace those with the same name.
+    /// Replace existing libraries that have the same name.
     Replace,
-    /// Remove them all.
+    /// Remove all existing libraries.
     Flush,
 }
 

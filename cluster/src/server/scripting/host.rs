@@ -27,12 +27,13 @@ pub(super) struct ScriptHost<'h, 'c, 't> {
     pub(super) timer: Timer<'h>,
     /// The request that runs the script.
     pub(super) request: (&'static CommandSpec, Args<'h>),
-    /// In a cluster, the slot for all its keys. If none are declared, the first command determines it.
+    /// In cluster mode, the slot that all of the script's keys must belong to. If no keys are declared, the
+    /// first command determines the slot.
     pub(super) slot: Option<Slot>,
     pub(super) is_read_only: bool,
     /// False if the node was out of memory when the script began.
     pub(super) has_room: bool,
-    /// True if it runs on a dedicated thread while nothing else modifies keys.
+    /// True if the script runs on a dedicated thread while no other command modifies keys.
     pub(super) is_alone: bool,
 }
 
@@ -60,7 +61,8 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
                 reply.error(&error);
             }
         }
-        // Worker tasks must not block on these locks. On a replica, only they keep out the primary's writes.
+        // Release the locks so that worker tasks do not block on them. A replica must keep them, because
+        // nothing else holds back writes from the primary.
         if self.is_alone && !self.timer.has_written() && !node.replication.is_replica() {
             self.running.release();
         }
@@ -99,7 +101,7 @@ impl ScriptHost<'_, '_, '_> {
         }
         let route = self.route(spec, args)?;
         self.running.lock_route(&route);
-        // After its first write, a script is not stopped halfway.
+        // Once a script has performed a write, it is not interrupted.
         if !self.timer.has_written() {
             node.check_state(spec, config)?;
             if !self.has_room && spec.has(flag::DENY_OOM) && !stream::is_oom_exempt(args) {
@@ -114,7 +116,7 @@ impl ScriptHost<'_, '_, '_> {
         }
         if writes {
             if self.is_alone {
-                // It may have just been killed.
+                // The script may have just been killed.
                 self.timer.check(node, config).map_err(CommandError::owned)?;
             }
             self.timer.mark_write();

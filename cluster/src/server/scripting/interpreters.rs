@@ -16,8 +16,8 @@ use crate::node::Node;
 use crate::node::scripts::Script;
 use crate::rdb::libraries;
 
-/// Maximum scripts per interpreter. Scripts cannot be unloaded individually, so a full interpreter is
-/// replaced.
+/// Maximum number of scripts per interpreter. Scripts cannot be unloaded individually, so a full interpreter
+/// is replaced.
 const COMPILED_MAX: usize = 2_000;
 
 /// Maximum total script source per interpreter, in bytes.
@@ -26,7 +26,8 @@ const COMPILED_BYTES_MAX: usize = 8 << 20;
 /// Time limit for a new library to register its functions, as in Redis.
 const LOAD_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// Time limit for a previously accepted library, which must not be lost on a busy machine.
+/// Time limit for reloading a library that was already accepted. Reloading must not fail just because the
+/// machine is busy.
 const RELOAD_TIME_MAX: Duration = Duration::from_secs(5);
 
 thread_local! {

@@ -1,5 +1,5 @@
 //! Lua scripts and functions. A script is a transaction: it holds locks on the keys it has accessed, and its
-//! effects are logged as one write. The language is implemented in the `rustidocs-lua` crate.
+//! changes are logged as one write. The language is implemented in the `rustidocs-lua` crate.
 //!
 //! # Layout
 //!

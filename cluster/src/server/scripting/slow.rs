@@ -38,13 +38,13 @@ pub(super) struct Timer<'t> {
     name: &'t str,
     /// The request, if it calls a function.
     call: Option<Args<'t>>,
-    /// Time of the first check. Most scripts finish before it.
+    /// Time of the first timer check. Most scripts finish before they are ever checked.
     began: Option<Instant>,
     slow: Option<SlowScriptGuard>,
     /// True while the script can be aborted and rerun on a dedicated thread.
     may_restart: bool,
     has_written: bool,
-    /// The error to abort it with.
+    /// The error to abort the script with.
     ended: Option<String>,
 }
 
@@ -71,7 +71,7 @@ impl<'t> Timer<'t> {
         self.slow.iter().for_each(|slow| slow.script.has_written.store(true, Ordering::SeqCst));
     }
 
-    /// Returns true if the script has written.
+    /// Returns true if the script has performed a write.
     pub(super) fn has_written(&self) -> bool {
         self.has_written
     }
@@ -90,7 +90,7 @@ impl<'t> Timer<'t> {
     ///
     /// # Errors
     ///
-    /// The error to abort it with.
+    /// Returns the error to abort the script with.
     pub(super) fn check(&mut self, node: &Arc<Node>, config: &Config) -> Result<(), String> {
         let now = Instant::now();
         let began = *self.began.get_or_insert(now);
@@ -170,7 +170,7 @@ pub fn blocked_until(
 ///
 /// # Errors
 ///
-/// No slow script of that kind is running, or it has already written.
+/// Fails if no slow script of the given kind is running, or if the script has already performed a write.
 pub(super) fn kill(node: &Node, is_function: bool) -> Result<(), CommandError> {
     let script =
         node.scripts.slow().ok_or(CommandError::text("NOTBUSY No scripts in execution right now."))?;

@@ -33,7 +33,7 @@ impl LocalArgs {
     /// Parses the arguments after `local`.
     ///
     /// # Errors
-    /// A user-facing error message.
+    /// Returns a user-facing message if the arguments are invalid.
     pub fn parse(words: impl Iterator<Item = String>) -> Result<LocalArgs, String> {
         let (mut nodes, mut port, mut dir) = (NODES_DEFAULT, PORT_DEFAULT, ".".to_owned());
         let mut common = Vec::new();

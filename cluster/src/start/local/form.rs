@@ -20,8 +20,8 @@ const LOOK_MS: u64 = 50;
 /// Delay before retrying a failed handshake, in milliseconds.
 const MEET_AGAIN_MS: u64 = 2_000;
 
-/// Forms the cluster and reports once every node sees state ok. Nodes after the primaries become their
-/// replicas, round-robin.
+/// Forms the cluster and reports success once the cluster state is `ok` on every node. The nodes listed after
+/// the primaries are assigned to them as replicas, round-robin.
 pub async fn form(nodes: &[RunningNode], primaries: usize) {
     let buses: Vec<Arc<Bus>> = nodes.iter().filter_map(|running| running.node().bus.clone()).collect();
     if let Err(why) = assign_slots(&buses[..primaries.min(buses.len())]) {
@@ -62,7 +62,7 @@ fn replicate(node: &Node, primary: NodeId) -> Result<(), String> {
     Ok(())
 }
 
-/// Evenly distributes slots that no node sees as assigned.
+/// Evenly distributes the slots that are unassigned on every node.
 fn assign_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
     let free = buses.iter().map(|bus| bus.read(|engine| engine.topology().unassigned()));
     let free = free.reduce(|a, b| a.iter().filter(|&slot| b.contains(slot)).collect()).unwrap_or_default();
@@ -83,7 +83,7 @@ fn assign_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
     Ok(())
 }
 
-/// Introduces the first node to every node it does not know.
+/// Sends MEET from the first node to every node that it has not discovered yet.
 fn meet(buses: &[Arc<Bus>], ip: IpAddr) {
     let Some((first, others)) = buses.split_first() else { return };
     for other in others {
@@ -100,7 +100,7 @@ fn meet(buses: &[Arc<Bus>], ip: IpAddr) {
     }
 }
 
-/// Returns true if every node knows all others and sees the cluster in state ok.
+/// Returns true if every node has discovered all of its peers and reports the cluster state as `ok`.
 fn is_formed(buses: &[Arc<Bus>]) -> bool {
     let ids: Vec<_> = buses.iter().map(|bus| bus.read(|engine| engine.topology().my_id())).collect();
     let knows_all = |bus: &Arc<Bus>| {

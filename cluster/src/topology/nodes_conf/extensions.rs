@@ -8,10 +8,10 @@
 //! office term N store ID|- inForce VERSION COPIES [proposed VERSION COPIES] [inherited COPIES] [resigned]
 //! ```
 //!
-//! - `moves`: the slot migrations last reported by this replica's primary. `->>-` marks slots it has
-//!   released.
+//! - `moves`: the slot migrations last reported by this replica's primary. `->>-` marks slots that the
+//!   primary has released.
 //! - `inForce`: the committed in-sync set. `proposed`: the pending one.
-//! - COPIES: comma-separated `node:store` pairs, one per copy, or `-` for none.
+//! - COPIES: comma-separated `node:store` pairs, one per shard member, or `-` if there are none.
 //! - SLOTS: comma-separated `first-last` ranges.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -107,7 +107,7 @@ pub fn parse_moves(words: &[&str]) -> Result<SlotMoves, &'static str> {
 /// Parses the tokens of one line written by [`render_transfers`].
 ///
 /// # Errors
-/// The tokens are not in that format.
+/// Fails if the tokens are not in the format written by [`render_transfers`].
 pub fn parse_transfer(words: &[&str]) -> Result<(TransferId, Transfer), &'static str> {
     let [side, id, "shard", shard, "epoch", epoch, "slots", slots] = words else {
         return Err("a transfer must have a side, a name, a shard, an epoch and slots");
@@ -194,6 +194,6 @@ fn parse_list(words: &str) -> Result<BTreeSet<CopyId>, &'static str> {
     if copies.len() > COPIES_LISTED_MAX { Err("too many copies in a shard") } else { Ok(copies) }
 }
 
-/// Maximum number of copies in a list. The votes for one primary can name more copies than fit in a single
-/// set.
+/// Maximum number of nodes in a list. Taken together, the votes for one primary can list more nodes than fit
+/// in a single in-sync set.
 const COPIES_LISTED_MAX: usize = 4 * IN_SYNC_COPIES_MAX;

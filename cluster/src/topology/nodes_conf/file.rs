@@ -44,11 +44,12 @@ pub enum LoadError {
     },
 }
 
-/// The first token on the file's last line. The number after it identifies the journal and is repeated in
-/// each record. It is random because an operator may delete the file but leave the journal.
+/// The first token on the file's last line. It is followed by a number that identifies the journal and is
+/// repeated in each record. The number is random because an operator may delete the file but leave the
+/// journal.
 const BASE: &str = "journal";
 
-/// `nodes.conf` and its journal, for the one process that writes them.
+/// A handle to `nodes.conf` and its journal, held by the only process that writes them.
 #[derive(Debug)]
 pub struct NodesConf {
     path: PathBuf,
@@ -56,7 +57,7 @@ pub struct NodesConf {
     end: Option<JournalTail>,
     /// Number of versions submitted so far.
     texts: u64,
-    /// Number of durable versions: those synced, or superseded by one that was.
+    /// Number of durable versions. A version is durable once it or a later version has been synced.
     durable: u64,
 }
 
@@ -98,7 +99,7 @@ impl UnsyncedRecord {
     /// Syncs the record.
     ///
     /// # Errors
-    /// An OS error. The text must then be rewritten with [`NodesConf::checkpoint`].
+    /// Returns any OS error. The contents must then be rewritten with [`NodesConf::checkpoint`].
     pub fn sync(&self) -> io::Result<()> {
         self.journal.sync(self.text)
     }
@@ -141,8 +142,8 @@ impl NodesConf {
         self.append(text, true)
     }
 
-    /// Writes `text` without syncing. It survives a process crash, and also a machine crash once
-    /// [`NodesConf::unsynced`] has been synced.
+    /// Writes `text` without syncing. The write survives a process crash. It also survives a machine crash
+    /// once the record returned by [`NodesConf::unsynced`] has been synced.
     ///
     /// # Errors
     /// An OS error. The old contents remain valid.
@@ -166,7 +167,7 @@ impl NodesConf {
         self.texts
     }
 
-    /// Number of versions synced, or superseded by one that was.
+    /// Returns the number of versions that have been synced or superseded by a synced version.
     pub fn durable_versions(&self) -> u64 {
         self.durable
     }
@@ -178,9 +179,9 @@ impl NodesConf {
                     self.end = Some(end);
                     return Ok(());
                 }
-                // The next journal reuses this one's space.
+                // The next journal reuses the disk space of the current journal.
                 Ok(false) => self.end = Some(end),
-                // Never append to a journal after a failed fsync. The next one gets a new file.
+                // Never append to a journal after a failed fsync. The next journal is created in a new file.
                 Err(error) => tracing::warn!(%error, "cannot write the nodes.conf journal"),
             }
         }
@@ -234,7 +235,7 @@ impl NodesConf {
                 last: 0,
             }),
             Err(error) => {
-                // The text itself is saved. Only the journal is missing.
+                // The main file was saved, and only the journal could not be created.
                 tracing::warn!(%error, "nodes.conf has no journal");
                 None
             }
@@ -292,7 +293,7 @@ fn split_base(text: &str) -> (&str, Option<u64>) {
     }
 }
 
-/// Reads the journal. A missing one reads as empty.
+/// Reads the journal. A missing journal is treated as empty.
 fn read_journal(path: &Path) -> Result<Vec<u8>, LoadError> {
     let file = match File::open(path) {
         Ok(file) => file,
@@ -367,7 +368,8 @@ mod tests {
         }
     }
 
-    /// File contents with the given epoch, which is far above those of the three nodes.
+    /// Returns file contents with the given current epoch, which is much higher than the epochs of the three
+    /// test nodes.
     fn text(epoch: u64) -> String {
         let mut topology = three_nodes();
         topology.current_epoch = Epoch(epoch);
@@ -417,7 +419,7 @@ mod tests {
         conf.write(&text(102)).unwrap();
         conf.save(&text(103)).unwrap();
         assert!(conf.unsynced().is_none() && conf.durable_versions() == conf.written_versions());
-        // So does replacing the file, and a stale sync does not undo that.
+        // Replacing the file also makes all earlier writes durable, and a stale sync does not undo that.
         conf.write(&text(104)).unwrap();
         let unsynced = conf.unsynced().unwrap();
         conf.checkpoint(&text(104)).unwrap();

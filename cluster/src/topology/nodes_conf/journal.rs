@@ -15,8 +15,8 @@
 //! zeros up to the next sector
 //! ```
 //!
-//! Records with a different base are stale and ignored. The last record may be torn, since it was never
-//! acknowledged. A corrupt record followed by a valid one is an error.
+//! Records with a different journal number (`base`) are stale and are ignored. The last record may be
+//! partially written, since it was never acknowledged. A corrupt record followed by a valid one is an error.
 
 use std::ops::Range;
 
@@ -30,12 +30,12 @@ const LENGTH: Range<usize> = 20..24;
 const CRC: Range<usize> = 24..28;
 const HEAD_BYTES: usize = CRC.end;
 
-/// A record's position: its base and sequence number.
+/// A record's position, made up of its journal number and sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordPosition {
-    /// The base: the number in the last line of its `nodes.conf`.
+    /// The journal number, taken from the last line of the corresponding `nodes.conf`.
     pub base: u64,
-    /// Number of records before it.
+    /// Number of records that precede this record.
     pub number: u32,
 }
 
@@ -57,10 +57,10 @@ pub fn encode(position: RecordPosition, text: &str) -> Option<Vec<u8>> {
     Some(record)
 }
 
-/// Returns the text of the last record for this base, if any.
+/// Returns the contents of the last record with the given journal number, if any.
 ///
 /// # Errors
-/// The byte offset of a corrupt record other than the last.
+/// Returns the byte offset of the corrupt record if any record but the last is corrupt.
 pub fn last(journal: &[u8], base: u64) -> Result<Option<&str>, CorruptRecord> {
     let (mut last, mut at, mut number) = (None, 0, 0);
     while let Some((text, bytes)) =
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn records_with_different_base_are_ignored() {
+    fn records_with_a_different_journal_number_are_ignored() {
         let mut bytes = journal(&["old".into(), "older".into(), "oldest".into()]);
         assert_eq!(last(&bytes, BASE_NUMBER + 1), Ok(None));
         let new = encode(RecordPosition { base: BASE_NUMBER + 1, number: 0 }, "new").unwrap();

@@ -30,7 +30,7 @@ pub fn render(topology: &Topology, clock: WallClock) -> String {
     render_lines(topology, clock)
 }
 
-/// An injected bug: votes are omitted from the file.
+/// Injects a bug for testing by omitting votes from the file.
 #[cfg(feature = "sim")]
 fn without_votes(topology: &Topology) -> Topology {
     let mut topology = topology.clone();

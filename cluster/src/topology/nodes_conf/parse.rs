@@ -10,7 +10,7 @@ use shared::slot_set::SlotSet;
 
 use super::extensions;
 use crate::topology::{
-    Address, Health, Hostname, JoinStage, Member, Moment, PrimaryState, ShardId, SlotMoves, Topology,
+    Address, Health, Hostname, JoinStage, Member, MonotonicTime, PrimaryState, ShardId, SlotMoves, Topology,
     Transfers,
 };
 
@@ -22,7 +22,7 @@ pub enum ParseNodesConfError {
     Line {
         /// The 1-based line number.
         line: usize,
-        /// The problem.
+        /// A description of the error.
         what: &'static str,
     },
     /// The lines contradict each other.
@@ -180,7 +180,7 @@ fn parse_node(words: &[&str]) -> Result<ParsedNode, &'static str> {
             }
             "master" | "slave" => {}
             "fail?" => member.health = Health::Suspected,
-            "fail" => member.health = Health::Failed { since: Moment::default() },
+            "fail" => member.health = Health::Failed { since: MonotonicTime::default() },
             "noaddr" => member.address = None,
             _ => return Err("unknown flag"),
         }

@@ -1,4 +1,4 @@
-//! `compression-threshold`: long strings take less memory, and clients see no difference.
+//! `compression-threshold`: long strings use less memory, and compression is transparent to clients.
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::wait;

@@ -6,7 +6,7 @@ use crate::support::server::TestServer;
 /// Enough memory for a few thousand test keys.
 const MAXMEMORY: &str = "2mb";
 
-/// Number of keys that easily fit.
+/// A number of keys that fits well within the memory limit.
 const KEPT: usize = 500;
 
 fn start(policy: &str) -> TestServer {
@@ -34,7 +34,7 @@ fn touch(client: &mut RawClient, name: &str, count: usize) {
 }
 
 #[test]
-fn noeviction_rejects_writes_and_keeps_all_keys() {
+fn noeviction_rejects_writes_instead_of_evicting() {
     let server = start("noeviction");
     let mut client = server.connect();
     let refused = fill(&mut client, "k", 20_000, &[]);
@@ -98,7 +98,8 @@ fn lru_evicts_least_recently_used_keys() {
     let mut client = server.connect();
     fill(&mut client, "old", KEPT, &[]);
     fill(&mut client, "used", KEPT, &[]);
-    // A key's clock ticks in seconds. In each round, the touched keys are more recent than all others.
+    // Key access times have a resolution of one second. In each round, the touched keys are more recent than
+    // all other keys.
     let idle = |client: &mut RawClient, key: &str, seconds: u64| {
         rustidocs_runtime::testing::wait::until("the other keys have been idle", || {
             touch(client, "used", KEPT);

@@ -49,7 +49,7 @@ fn key_survives_when_expiry_is_removed_or_extended() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     let keys = ["persisted", "moved", "set", "getex", "renamed", "copied", "returned"];
-    // Long enough to update them all, even on a busy machine.
+    // The TTL is long enough to update all the keys, even on a busy machine.
     keys.iter().for_each(|key| assert_eq!(client.cmd(&format!("SET {key} v PX 3000")), "+OK"));
     assert_eq!(client.cmd("SET last v PX 3300"), "+OK");
     assert_eq!(client.cmd("PERSIST persisted"), ":1");
@@ -62,7 +62,7 @@ fn key_survives_when_expiry_is_removed_or_extended() {
     assert_eq!(client.cmd("COPY source copied REPLACE"), ":1");
     assert_eq!(client.cmd("DEL returned"), ":1");
     assert_eq!(client.cmd("HSET returned f v"), ":1");
-    // The last one is gone, so the node has already checked all keys that expire earlier.
+    // Once the last key has been removed, the node has also checked all keys that expire earlier.
     wait_for_size(&mut client, keys.len() + 1);
     for key in keys {
         assert_eq!(client.cmd(&format!("EXISTS {key}")), ":1", "{key}");
@@ -70,7 +70,7 @@ fn key_survives_when_expiry_is_removed_or_extended() {
 }
 
 #[test]
-fn expired_key_is_never_returned_even_before_reclaim() {
+fn expired_key_is_hidden_before_it_is_deleted() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     // A few milliseconds pass between expiry and the next sweep. Nearly every attempt falls in that window.

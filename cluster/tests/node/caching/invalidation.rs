@@ -21,7 +21,7 @@ fn start(client: &mut RawClient, pattern: &str) -> String {
     client.cmd(&format!("INVALIDATE START {pattern}")).strip_prefix('$').unwrap().to_owned()
 }
 
-/// Waits until the status contains this text, and returns it.
+/// Waits until the status contains the given text, then returns the status.
 fn wait_for_status(client: &mut RawClient, id: &str, text: &str) -> String {
     wait::until_some(text, || {
         Some(client.cmd(&format!("INVALIDATE STATUS {id}"))).filter(|it| it.contains(text))
@@ -32,7 +32,7 @@ fn wait_for_status(client: &mut RawClient, id: &str, text: &str) -> String {
 fn deletes_only_matching_keys() {
     let (mut server, http) = Http::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
-    // The hash-tagged keys take many steps within one slot.
+    // The hash-tagged keys all share one slot, so scanning that slot takes many steps.
     for prefix in ["old:", "old:{one}", "new:", "new:{one}"] {
         fill(&mut client, prefix, 1_000);
     }

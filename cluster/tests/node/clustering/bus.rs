@@ -67,7 +67,7 @@ fn id(cluster: &Cluster, node: usize) -> NodeId {
 }
 
 #[test]
-fn link_with_invalid_greeting_publishes_nothing() {
+fn link_with_invalid_handshake_cannot_publish() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let port = cluster.node(0).port();
     let mut listener = crate::support::raw::RawClient::connect(port, false);
@@ -78,7 +78,8 @@ fn link_with_invalid_greeting_publishes_nothing() {
     let mut broken = link_packet::publisher(member, me).to_vec();
     broken[12] ^= 1;
     for packets in [
-        // No greeting; an unknown node; a member addressing a different node; corrupt bytes.
+        // The cases are a missing handshake, an unknown node, a member addressing the wrong node, and corrupt
+        // bytes.
         vec![publish(member)],
         vec![link_packet::publisher(stranger, me), publish(stranger)],
         vec![link_packet::publisher(member, stranger), publish(member)],

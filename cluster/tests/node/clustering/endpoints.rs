@@ -72,7 +72,7 @@ fn address_is_announced_until_setting_is_cleared() {
         });
     };
     let refused = first.cmd("CONFIG SET cluster-announce-ip node.example");
-    assert!(refused.ends_with("use cluster-announce-hostname"), "{refused}");
+    assert!(refused.contains("use cluster-announce-hostname"), "{refused}");
     for restarts in [false, true] {
         // Another local address.
         assert_eq!(

@@ -32,7 +32,7 @@ fn replication_field(node: &TestNode, name: &str) -> String {
     info.lines().find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
 }
 
-/// A cluster of three shards, each with two copies in sync.
+/// Starts a cluster of three shards, each with a primary and an in-sync replica.
 fn synced_cluster() -> Cluster {
     let cluster = Cluster::ours(3, 1);
     for primary in 0..3 {
@@ -75,7 +75,7 @@ fn replica_replaces_killed_primary_without_losing_saved_writes() {
     assert_eq!(old.cmd("READONLY"), "+OK");
     wait::until("both are the same", || contents(&mut old) == contents(&mut replica));
     assert_eq!(old.cmd(&format!("GET {{{key}}}:saved")), "$saved");
-    // Then they swap roles again.
+    // The two nodes then swap roles again.
     cluster.node_mut(3).kill();
     wait::until("it takes over again", || old.call(&["SET", &key, "back"]).text == b"OK");
 }
@@ -91,13 +91,14 @@ fn resumed_primary_needs_a_majority_to_acknowledge_writes() {
     assert_eq!(reader.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
     assert_eq!(reader.cmd(&format!("GET {key}")), "$before");
     process.pause();
-    // These requests queue up in its socket.
+    // These requests queue up in the paused primary's socket.
     client.send(&["SET", &key, "while it slept"]);
     reader.send(&["GET", &key]);
     let mut replica = raw(cluster.node(4));
     wait::until("the replica takes over", || replica.call(&["SET", &key, "after"]).text == b"OK");
     process.resume();
-    // It may learn of the new primary before reading these requests, and reject them.
+    // The old primary may discover the new primary before reading these requests, in which case it rejects
+    // them.
     let told = [client.try_read(), reader.try_read()];
     assert!(
         told.iter().flatten().all(|told| told.kind == '-'),
@@ -116,8 +117,8 @@ enum AckLevel {
     One,
     /// After the reply with CLIENT CONSISTENCY QUORUM.
     Quorum,
-    /// After WAITAOF confirms it is on disk. The document service does the same before reporting an edit as
-    /// saved.
+    /// After WAITAOF confirms that the write is on disk. The document service does the same before reporting
+    /// an edit as saved.
     Saved,
 }
 
@@ -158,7 +159,8 @@ fn acked_or_saved_writes_survive_failover_of_paused_primary() {
     let (old, new) = (cluster.node(0), cluster.node(3));
     let keys: Vec<String> =
         (0..).map(|n| format!("key:{n}")).filter(|key| cluster.owner_of(key) == 0).take(9).collect();
-    // Clients at ONE never wait for the replica. They start last, so that they cannot get far ahead of it.
+    // Clients at consistency level ONE never wait for the replica. Start them last so that the replica does
+    // not fall far behind.
     let levels = [AckLevel::Saved, AckLevel::Quorum, AckLevel::One];
     let answers: Vec<AtomicU64> = keys.iter().map(|_| AtomicU64::new(0)).collect();
     let stop = &AtomicBool::new(false);
@@ -270,7 +272,7 @@ fn primary_hands_over_before_shutdown() {
     wait::until("it writes", || raw(cluster.node(0)).cmd(&format!("EXISTS {key}")) == ":1");
     cluster.node_mut(0).terminate();
     assert_eq!(replication_field(cluster.node(3), "role:"), "master");
-    // Includes the voters' first node timeout, during which they do not vote.
+    // This time includes the first node timeout after startup, during which nodes do not vote.
     println!("writes paused for {:?}", writer.join().unwrap());
     let ended = Instant::now();
     wait::until("it counts as failed", || raw(cluster.node(3)).cmd("CLUSTER NODES").contains("slave,fail "));
@@ -284,7 +286,7 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
     let key = key_at(&cluster, 0);
     let mut client = raw(cluster.node(0));
     assert_eq!(client.cmd("CLIENT CONSISTENCY SOME"), "-ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL");
-    // The only replica is stopped. Nothing is confirmed until it has left the in-sync set.
+    // The only replica is stopped. No write is confirmed until the replica has left the in-sync set.
     let process = cluster.node(3).process().unwrap();
     for (level, held) in [("ONE", false), ("QUORUM", true)] {
         assert_eq!(client.cmd(&format!("CLIENT CONSISTENCY {level}")), "+OK");
@@ -296,7 +298,8 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
             if held {
                 assert!(client.is_silent_for(Duration::from_millis(250)), "{level} {words:?}");
             } else {
-                // A held reply would arrive only after the replica had left the set.
+                // If the reply were held back, it would only arrive after the replica had left the in-sync
+                // set.
                 wait::until("the reply comes", || !client.is_silent_for(Duration::from_millis(250)));
                 assert_eq!(replication_field(cluster.node(0), "in_sync_copies:"), "2", "{level} {words:?}");
             }
@@ -308,8 +311,8 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
             });
         }
     }
-    // Every write acknowledged at QUORUM is on the replica's disk, but the replica does not serve it on its
-    // own.
+    // Every write acknowledged at QUORUM is on the replica's disk, but the replica does not serve reads by
+    // default.
     assert_eq!(client.cmd("MULTI"), "+OK");
     client.send(&["SET", &key, "all"]);
     assert_eq!(format!("{:?}", client.read()), "+QUEUED");
@@ -319,7 +322,8 @@ fn consistency_level_controls_how_many_replicas_must_ack() {
     assert_eq!(reader.cmd(&format!("GET {key}")), "$all");
     assert_eq!(reader.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
     assert!(reader.cmd(&format!("GET {key}")).starts_with("-MOVED"), "a replica confirms nothing alone");
-    // ALL also waits for a replica that has left the set. After the timeout, the connection is closed.
+    // Consistency level ALL also waits for a replica that has left the in-sync set. After the timeout, the
+    // connection is closed.
     assert_eq!(client.cmd("CLIENT CONSISTENCY ALL"), "+OK");
     process.pause();
     wait::until("the set is the primary alone", || {

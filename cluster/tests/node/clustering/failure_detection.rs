@@ -22,7 +22,7 @@ fn killed_node_is_marked_as_failed_until_it_restarts() {
                 .as_str()
                 .is_some_and(|text| text.lines().any(|l| l.starts_with(&id) && l.contains("master,fail ")))
         });
-        // It owns slot 0, but does not serve it while part of the cluster is down.
+        // The node owns slot 0, but does not serve it while part of the cluster is down.
         assert_eq!(reply_text(&cluster, node, &["GET", "{06S}"]), "CLUSTERDOWN The cluster is down");
     }
     cluster.node_mut(2).start();

@@ -26,7 +26,7 @@ pub(crate) fn wait_in_sync(node: &TestNode) {
     wait::until("its replica is in sync", || replication_field(node, "in_sync_copies:") == "2");
 }
 
-/// A cluster of three shards, each with two copies in sync.
+/// Starts a cluster of three shards, each with a primary and an in-sync replica.
 fn cluster() -> Cluster {
     let cluster = Cluster::ours(3, 1);
     cluster.nodes()[..3].iter().for_each(wait_in_sync);
@@ -205,8 +205,8 @@ fn reconnected_replica_catches_up_without_full_sync() {
                 let number = written.load(Ordering::Relaxed);
                 assert_eq!(client.cmd(&format!("SET {{{tag}}}:{} {number}", number % 10_000)), "+OK");
                 written.fetch_add(1, Ordering::Relaxed);
-                // A range whose log is rewritten in the meantime needs a full sync. That does not happen at
-                // the write rate of many editors.
+                // A range needs a full sync if its log is rewritten in the meantime. That does not happen at
+                // the write rate produced by many users editing at once.
                 thread::sleep(BETWEEN_WRITES);
             }
         });
@@ -232,8 +232,8 @@ fn reconnected_replica_catches_up_without_full_sync() {
 fn stalled_replica_recovers_writes_from_its_socket_buffers() {
     // Number of packets guaranteed to fit in a stopped process's socket.
     const WRITES: usize = 20;
-    // Same duration as in the lost-writes measurement: long enough for the replica to notice it was stopped,
-    // and for its kernel to receive everything.
+    // The same duration as in the lost-writes measurement. It is long enough for the replica to detect that
+    // it was stopped, and for its kernel to receive all the data.
     const STALL: Duration = Duration::from_millis(500);
     let mut cluster = long_timeout_cluster();
     let tag = tag(&cluster);
@@ -269,7 +269,7 @@ fn quorum_writes_survive_failover_to_a_stalled_replica() {
             let mut client = RawClient::connect(port, false);
             assert_eq!(client.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
             let mut answered = 0;
-            // Sends eight at a time, until the primary is gone.
+            // Send eight requests at a time until the primary goes down.
             while client.send_bytes(format!("INCR {{{tag}}}\r\n").repeat(8).as_bytes()) {
                 for _ in 0..8 {
                     match client.try_read() {

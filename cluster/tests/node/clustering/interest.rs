@@ -1,5 +1,5 @@
-//! Published messages are sent only to nodes with matching subscribers, and no subscriber misses one as a
-//! result.
+//! Published messages are sent only to nodes with matching subscribers, and this filtering never causes a
+//! subscriber to miss a message.
 
 use cluster::start::local::{self, form};
 use rustidocs_runtime::testing::cluster::Cluster;
@@ -21,7 +21,7 @@ fn info_number(wire: &mut BlockingConnection, asked: &[&str], name: &str) -> u64
     line.map_or(0, |value| value.parse().unwrap())
 }
 
-/// Waits until a node in a three-node cluster has exchanged interests with both peers.
+/// Waits until a node in a three-node cluster has exchanged subscription state with both peers.
 fn wait_linked(node: &TestNode) {
     let mut wire = node.wire();
     for name in ["cluster_message_links_to", "cluster_message_links_from"] {
@@ -39,7 +39,7 @@ fn read_strings(wire: &mut BlockingConnection) -> Vec<String> {
 }
 
 #[test]
-fn nodes_without_subscribers_are_sent_nothing() {
+fn no_messages_are_sent_to_nodes_without_subscribers() {
     let cluster = three_nodes();
     let mut listener = cluster.node(1).wire();
     listener.call(&["SUBSCRIBE", "c"]);
@@ -57,7 +57,7 @@ fn nodes_without_subscribers_are_sent_nothing() {
 }
 
 #[test]
-fn pattern_subscriber_gets_all_channels_until_it_leaves() {
+fn pattern_subscriber_receives_all_channels_until_it_leaves() {
     let cluster = three_nodes();
     let mut publisher = cluster.node(0).wire();
     let mut listener = cluster.node(2).wire();
@@ -94,7 +94,7 @@ fn confirmed_subscriber_receives_messages_from_any_node() {
 }
 
 #[test]
-fn second_subscriber_is_not_confirmed_before_first() {
+fn subscriptions_are_confirmed_in_order() {
     let cluster = three_nodes();
     let mut publisher = cluster.node(1).wire();
     for round in 0..300 {
@@ -109,7 +109,7 @@ fn second_subscriber_is_not_confirmed_before_first() {
 
 #[test]
 fn restarted_node_sends_and_receives_messages_immediately() {
-    // The node is back before any peer suspects it.
+    // The node restarts before any peer marks it as PFAIL.
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-node-timeout", "20000"]);
     cluster.nodes().iter().for_each(wait_linked);
     for _ in 0..3 {

@@ -72,7 +72,7 @@ fn bus_delivers_messages_up_to_the_size_limit() {
 }
 
 #[test]
-fn sharded_channels_live_on_slot_owner() {
+fn sharded_channels_are_served_by_the_slot_owner() {
     let cluster = three_nodes();
     let owner = cluster.owner_of("doc:{notes}");
     let elsewhere = (owner + 1) % 3;

@@ -39,7 +39,7 @@ fn transaction_cannot_mix_cluster_and_key_commands() {
     let orders: [&[&str]; 2] = [&["CLUSTER", "KEYSLOT", "foo"], &["CLUSTER", "COUNTKEYSINSLOT", "12182"]];
     assert_eq!(run(&orders), "[Int(12182), Int(0)]");
     let mixed = run(&[orders[1], &["SET", "foo", "bar"]]);
-    assert!(mixed.contains("CLUSTER cannot run together with commands on keys"), "{mixed}");
+    assert!(mixed.contains("CLUSTER cannot be combined with commands that access keys"), "{mixed}");
     assert_eq!(run(&[&["EXISTS", "foo"]]), "[Int(0)]");
 }
 
@@ -51,7 +51,7 @@ fn cross_slot_commands_are_rejected() {
 }
 
 #[test]
-fn lone_node_serves_nothing_until_all_slots_are_assigned() {
+fn single_node_requires_full_slot_coverage() {
     let folder = rustidocs_runtime::testing::test_dir::TestDir::new("alone");
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
     let node =
@@ -71,7 +71,7 @@ fn lone_node_serves_nothing_until_all_slots_are_assigned() {
 }
 
 #[test]
-fn invalid_cluster_commands_get_redis_errors() {
+fn cluster_command_errors_match_redis() {
     let cluster = three_nodes();
     let mut wire = cluster.node(0).wire();
     for (words, said) in [

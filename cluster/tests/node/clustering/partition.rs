@@ -49,8 +49,8 @@ fn wait_for_promotion(node: &RemoteServer) {
     wait::until("the new primary serves", || raw(node).cmd(&format!("EXISTS {}", tag())) == ":0");
 }
 
-/// Checks that after the partition both copies have all acknowledged writes and the first shard has no other
-/// primary.
+/// Checks that after the partition, the primary and its replica both have all acknowledged writes, and the
+/// first shard has only one primary.
 fn check(spread: &MultiHostCluster, primary: usize, replica: usize, answered: &[String]) {
     spread.wait_in_sync();
     assert_eq!(spread.nodes[primary].replication("role:"), "master");
@@ -63,8 +63,8 @@ fn check(spread: &MultiHostCluster, primary: usize, replica: usize, answered: &[
     }
 }
 
-/// Writes until a write fails. Returns how long after `cut` the last accepted one was sent. Timing the reply
-/// would include this thread's delays.
+/// Writes until a write fails. Returns the time from `cut` until the last accepted write was sent. The send
+/// time is used because the reply time would include delays in this thread.
 fn last_accepted_write(connection: &mut RawClient, cut: Instant) -> Duration {
     let sent = std::iter::repeat_with(|| cut.elapsed());
     sent.take_while(|_| write(connection, "one", 1).len() == 1).last().unwrap_or_default()
@@ -82,8 +82,8 @@ fn isolated_primary_stops_and_majority_keeps_serving() {
         assert_eq!(reader.cmd(&format!("SET {read} old")), "+OK");
         spread.machines.disconnect(0);
         let cut = Instant::now();
-        // Its replica is on the other side, so QUORUM replies stop now, and ONE replies stop when its lease
-        // expires.
+        // The replica is on the other side of the partition, so replies at QUORUM stop immediately, and
+        // replies at ONE stop when the primary's lease expires.
         at_quorum.send(&["SET", &format!("{{{}}}:minority", tag()), "x"]);
         let last_one = last_accepted_write(&mut at_one, cut);
         println!("cut: the last at ONE after {last_one:?}");

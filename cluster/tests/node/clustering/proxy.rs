@@ -46,7 +46,7 @@ fn run_script(client: &mut RawClient, tag: &str, script: &[&str]) -> Vec<RawFram
 }
 
 #[test]
-fn single_slot_commands_get_same_reply_through_any_node() {
+fn any_node_can_serve_single_slot_commands() {
     let cluster = with_replicas();
     let tag = tag_at(&cluster, 1);
     let script = [
@@ -180,7 +180,7 @@ fn forwarded_requests_are_not_forwarded_again() {
     assert!(client.cmd(&format!("SET {tag} 1")).starts_with("-MOVED "));
     assert_eq!(client.cmd("MGET a b"), "-CROSSSLOT Keys in request don't hash to the same slot");
     assert_eq!(client.cmd("CLIENT PROXY CLAIM 0-0").split(' ').next(), Some("-ERR"));
-    // Two nodes may each wrongly believe that the other owns a slot. This must not cause a forwarding loop.
+    // Two nodes may each incorrectly list the other as a slot's owner. This must not cause a forwarding loop.
     assert_eq!(info(cluster.node(1), "proxy_forwarded_requests"), "0");
 }
 
@@ -326,7 +326,7 @@ fn restarted_owner_cannot_confirm_earlier_writes() {
     wait::until("it is reached again", || client.cmd(&format!("GET {tag}")).starts_with('$'));
     let answer = client.cmd("WAITAOF 1 0 1000");
     assert!(answer.starts_with("-ERR ") && answer.contains("is unknown"), "{answer}");
-    // The client gets this error once. Then only later writes count.
+    // The client receives this error only once. After that, only newer writes are considered.
     assert_eq!(client.cmd(&format!("SET {tag} 2")), "+OK");
     assert_eq!(client.cmd("WAITAOF 1 0 5000"), "*[:1, :0]");
 }
@@ -355,7 +355,8 @@ fn consistency_level_applies_to_forwarded_requests() {
     let mut client = raw(cluster.node(0));
     assert_eq!(client.cmd("CLIENT CONSISTENCY ALL"), "+OK");
     assert_eq!(client.cmd(&format!("SET {tag} 1")), "+OK");
-    // The replica has the write, and a new connection can see that, because nothing else was written there.
+    // The replica has the write. A new connection can verify this, because nothing else was written to that
+    // shard.
     assert_eq!(client.cmd(&format!("GET {tag}")), "$1");
     cluster.node(4).process().unwrap().pause();
     client.send_line(&format!("SET {tag} 2"));

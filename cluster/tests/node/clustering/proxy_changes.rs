@@ -68,7 +68,7 @@ fn command(rng: &mut Rng, tags: &[String]) -> Vec<String> {
         }
         name => {
             words.push(["MGET", "DEL", "EXISTS"][name as usize - 4].to_owned());
-            // The model's DEL counts a key only once, like the node's.
+            // As on a real node, DEL in the model counts each key only once.
             (0..count).for_each(|_| words.push(key(rng)));
         }
     }
@@ -160,7 +160,7 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
             });
         }
         let _stops = StopGuard(&over);
-        // Wait for the load, so that it overlaps with the work.
+        // Wait for the load to start, so that it runs concurrently with `work`.
         work(&|| {
             let before = all();
             wait::until("all clients send more", || {
@@ -274,7 +274,7 @@ fn blocked_client_and_watched_key_follow_their_slot() {
     }
 }
 
-/// The number of a client's increments that succeeded, and the number with an unknown outcome.
+/// The number of a client's increment commands that succeeded, and the number whose outcome is unknown.
 #[derive(Default)]
 struct IncrementCounts {
     done: i64,
@@ -291,7 +291,7 @@ fn increment_loop(client: &mut RawClient, key: &str, over: &AtomicBool) -> Incre
         match &*answer {
             answer if answer.starts_with(':') => counted.done += 1,
             answer if answer.contains("outcome is unknown") => counted.unknown += 1,
-            // This lasts until a replica is elected.
+            // The cluster stays down until a replica is elected.
             answer if answer.starts_with("-CLUSTERDOWN") => {}
             answer => panic!("{answer}"),
         }

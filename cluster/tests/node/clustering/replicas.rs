@@ -110,7 +110,7 @@ fn replica_assignments_propagate_and_survive_restarts() {
 }
 
 #[test]
-fn replicating_invalid_primary_is_rejected_without_effect() {
+fn replicating_from_invalid_primary_is_rejected() {
     let cluster = Cluster::ours(2, 1);
     let ids: Vec<String> = cluster.nodes().iter().map(id).collect();
     let unknown = "0".repeat(40);
@@ -151,7 +151,7 @@ fn replicating_invalid_primary_is_rejected_without_effect() {
             && field(2, "slave_repl_offset:") == field(1, "master_repl_offset:")
     });
     client.cmd("READONLY");
-    // The keys become visible once it knows which slots its new primary owns.
+    // The keys become visible once the replica has received the list of slots that its new primary owns.
     wait::until("it shows the same keys", || contents(&mut client) == contents(&mut raw(cluster.node(1))));
     assert_eq!(client.cmd("CLUSTER RESET"), "+OK");
     assert_eq!((client.cmd("DBSIZE"), client.cmd("KEYS *")), (":0".into(), "*[]".into()));
@@ -190,7 +190,7 @@ fn redis_cli_creates_replicated_cluster_with_default_settings() {
 }
 
 #[test]
-fn reports_that_nodes_without_log_cannot_have_replicas() {
+fn reports_that_replication_requires_the_log() {
     let folder = TestDir::new("no-log");
     let nodes: Vec<TestNode> = ["no", "yes"]
         .map(|log| {

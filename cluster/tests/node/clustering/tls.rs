@@ -40,7 +40,7 @@ fn tls_cluster_fails_over_and_keeps_saved_writes() {
     let copies = owner.call(&["WAITAOF", "1", "1", "10000"]);
     assert_eq!(copies.elements().unwrap()[1].as_int(), Some(1), "{copies}");
 
-    // Messages travel between nodes as well.
+    // Pub/sub messages are also delivered between nodes.
     let mut reader = cluster.node(1).wire();
     reader.call(&["SUBSCRIBE", "news"]);
     let news = vec![b'x'; 1_000_000];
@@ -140,7 +140,7 @@ fn running_cluster_switches_to_tls_node_by_node() {
 fn changing_client_facing_certificates_does_not_break_cluster() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    // Unusable between nodes, since the connecting node acts as a client.
+    // This certificate cannot be used between nodes, since the connecting node acts as a TLS client.
     let ([certificate, key], authority) = (certificates.issue_for_servers("node"), certificates.authority());
     let mut cluster = Cluster::ours(3, 0);
     check_keys(&cluster, "SET");

@@ -5,9 +5,9 @@ use rustidocs_runtime::testing::{TestDir, TestNode, binary};
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// Requests and their replies. Each runs with `k` set to the string `a`, `l` a list, and `no` missing. The
-/// first column says which server agrees: Redis 8.8, Valkey 9.1, or neither. The last is the subsequent MGET
-/// reply for `k` and `no`.
+/// Requests and their expected replies. Each request runs with `k` set to the string `a`, `l` set to a list,
+/// and `no` missing. The first column lists the servers that give the same reply: Redis 8.8, Valkey 9.1, or
+/// neither. The last column is the subsequent MGET reply for `k` and `no`.
 const REPLIES: &str = "
 RV | SET k b IFEQ a                     | +OK        | $b, $null
 RV | SET k b ifeq x                     | $null      | $a, $null
@@ -73,14 +73,14 @@ fn check(client: &mut RawClient, who: &str) {
 }
 
 #[test]
-fn replies_match_recordings() {
+fn replies_match_recording() {
     let server = TestServer::start(&[]);
     check(&mut server.connect(), "");
 }
 
 /// Debian's redis-server lacks these commands.
 #[test]
-fn other_server_gives_the_same_replies() {
+fn other_server_replies_match_recording() {
     let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
     let server = TestServer::start(&[]);
     let folder = TestDir::new("conditions");
@@ -99,7 +99,7 @@ fn other_server_gives_the_same_replies() {
 }
 
 #[test]
-fn racing_clients_lose_no_updates() {
+fn concurrent_clients_do_not_lose_updates() {
     let server = TestServer::start(&["--io-threads", "2"]);
     server.connect().cmd("SET n 0");
     std::thread::scope(|scope| {

@@ -38,7 +38,7 @@ fn without_fields(mut frame: RawFrame, names: &[&str]) -> RawFrame {
     frame
 }
 
-/// Clears the times in a reply. A pending entry's time is its second-to-last number.
+/// Clears the time values in a reply. In a pending entry, the time is the second-to-last number.
 fn clear_times(frame: &mut RawFrame) {
     if let [id, .., time, deliveries] = &mut frame.items[..]
         && [id.kind, time.kind, deliveries.kind] == ['$', ':', ':']
@@ -55,15 +55,15 @@ fn clear_times(frame: &mut RawFrame) {
     frame.items.iter_mut().for_each(clear_times);
 }
 
-/// Debian's Redis 7.0 creates a consumer only when it gets an entry, and miscounts `entries-read` after a
-/// deletion. `cargo xtask test --other-servers` compares these too, with Valkey.
+/// Debian's Redis 7.0 creates a consumer only when an entry is delivered to it, and miscounts `entries-read`
+/// after a deletion. `cargo xtask test --other-servers` also compares these cases against Valkey.
 #[test]
 fn replies_to_random_commands_match_redis() {
     compare_random_commands(false);
 }
 
 #[test]
-fn other_server_valkey_gives_the_same_replies() {
+fn other_server_replies_match_ours() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     compare_random_commands(true);
 }
@@ -191,7 +191,7 @@ fn reports_group_lag_and_last_entry() {
     assert!(state(&mut client, "s").contains("$pending, *[*[$1-0, $c, :1000, :7]]"));
 }
 
-/// A replica of the other server gets the same commands as its file.
+/// The reference server sends its replicas the same commands that it writes to its append-only file.
 #[test]
 fn foreign_aof_import_preserves_consumer_groups() {
     let folder = TestDir::new("groups-file");
@@ -274,7 +274,7 @@ fn groups_are_scoped_to_their_database() {
     );
 }
 
-/// Returns a client blocked on this request, the last of `count`.
+/// Returns a client that is blocked on this request, once the node has `count` blocked clients in total.
 fn blocked_client(node: &TestNode, count: usize, line: &str) -> RawClient {
     let mut client = raw(node);
     client.send_line(line);

@@ -44,7 +44,7 @@ fn items(answer: RawFrame) -> Vec<String> {
 }
 
 #[test]
-fn every_type_restores_from_dump_on_any_node() {
+fn dump_and_restore_round_trip_every_type_across_nodes() {
     let folder = TestDir::new("dumps");
     let nodes =
         [0, 1].map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "yes"]));

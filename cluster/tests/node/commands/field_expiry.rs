@@ -19,8 +19,8 @@ use crate::support::server::TestServer;
 const BEFORE: &str = "FLUSHALL; HSET h a 1 b 2; HPEXPIREAT h 4000000000400 FIELDS 1 b; SET s xy; ZADD z 1.5 m; \
     GEOADD g 5 5 p 4 1 q 9 9 r";
 
-/// Requests, and the reply to the last one. The first column says which server agrees: Redis 8.8, Valkey 9.1,
-/// or neither.
+/// Sequences of requests, each with the expected reply to its last request. The first column lists the
+/// servers that give the same reply: Redis 8.8, Valkey 9.1, or neither.
 const REPLIES: &str = "
 RV | HEXPIRE h 100 FIELDS 2 a no                          | *[:1, :-2]
 V  | MULTI; HEXPIRE h 1000 FIELDS 1 a; HTTL h FIELDS 2 a no; EXEC | *[*[:1], *[:1000, :-2]]
@@ -117,14 +117,14 @@ fn events(client: &mut RawClient, listener: &mut RawClient) -> Vec<String> {
 }
 
 #[test]
-fn replies_match_recordings() {
+fn replies_match_recording() {
     let server = TestServer::start(&[]);
     check(&mut server.connect(), "");
 }
 
 /// Debian's redis-server lacks these commands.
 #[test]
-fn other_server_gives_the_same_replies() {
+fn other_server_replies_match_recording() {
     let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
     let server = TestServer::start(&[]);
     let folder = TestDir::new("fields");
@@ -165,7 +165,7 @@ fn other_server_gives_the_same_replies() {
 fn fields_expire_regardless_of_how_ttl_was_set() {
     let server = TestServer::start(&[]);
     let (mut client, mut listener) = (server.connect(), listen(server.node.port()));
-    // All commands in a transaction see the same time, so nothing expires in between.
+    // All commands in a transaction use the same timestamp, so nothing expires between them.
     send_all(
         &mut client,
         "MULTI; HSETEX one PX 20 FIELDS 2 a 1 b 2; COPY one copied; COPY one old; RENAME old renamed;
@@ -202,7 +202,7 @@ fn assert_expired_fields_hidden(client: &mut RawClient, question: usize) {
 }
 
 #[test]
-fn expired_field_is_never_returned_even_before_reclaim() {
+fn expired_field_is_hidden_before_it_is_deleted() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for question in 0..50 {
@@ -224,7 +224,7 @@ fn replica_hides_expired_fields_and_deletes_them_once_promoted() {
     let mut primary = primary();
     let replica = replica_of(&primary);
     wait_in_sync(&primary, &replica);
-    // The pause keeps the primary from removing anything, however late it is killed.
+    // The pause prevents the primary from removing any fields, no matter how long it takes to kill it.
     let lines = "MULTI; HSETEX gone PX 300 FIELDS 1 a 1; HSETEX h PX 300 FIELDS 1 a 1; HSET h stays 1;
         HSETEX h PX 300 FIELDS 1 b 2; CLIENT PAUSE 600000 WRITE; EXEC; WAIT 1 0";
     assert_eq!(send_all(&mut primary.connect(), lines), ":1");
@@ -266,7 +266,7 @@ fn random_commands_are_replicated_and_persisted() {
 }
 
 #[test]
-fn field_expiry_moves_with_slot_and_key() {
+fn field_expiry_is_preserved_when_a_slot_or_key_moves() {
     let cluster = Cluster::ours(2, 0);
     let [mut from, mut to] = [0, 1].map(|index| RawClient::connect(cluster.node(index).port(), false));
     let [from_id, to_id] = [0, 1].map(|index| id(&mut cluster.node(index).wire()));

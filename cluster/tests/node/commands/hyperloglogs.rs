@@ -1,5 +1,5 @@
-//! HyperLogLog cases that the random commands' small values miss: growth, corruption, and the cached
-//! estimate.
+//! HyperLogLog cases that are not covered by the small values in the random command tests: growth,
+//! corruption, and the cached estimate.
 
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::testing::{TestDir, TestNode};
@@ -61,7 +61,7 @@ fn corrupt_value_returns_error_and_is_unchanged() {
         }
         assert_eq!((client.call(&["GET", "k"]).text, client.cmd("EXISTS no")), (value, ":0".to_owned()));
     }
-    // The first element's register exists, but a later one's does not.
+    // The register for the first element exists, but the register for a later element is missing.
     let half = value(1, &[0x7f, 0x00]);
     client.call(&[b"SET", &b"k"[..], &half]);
     let elements: String = (0..2_000).map(|number| format!(" {number}")).collect();

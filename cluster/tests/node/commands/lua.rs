@@ -1,4 +1,4 @@
-//! Lua scripts and functions: replies, locking, logged effects, and slow scripts.
+//! Lua scripts and functions: replies, locking, logged writes, and slow scripts.
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
@@ -13,7 +13,7 @@ use crate::support::contents::contents;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// Runs its arguments as a command.
+/// A script that runs its arguments as a command.
 const CALL: &str = "return redis.call(unpack(ARGV))";
 
 const LIBRARY: &str = "#!lua name=counters
@@ -175,7 +175,7 @@ fn write_pause_blocks_only_scripts_that_may_write() {
 }
 
 #[test]
-fn script_effects_and_functions_are_replicated_and_persisted() {
+fn script_writes_and_functions_are_replicated_and_persisted() {
     let (mut server, seed) = (primary(), random_u64());
     println!("seed {seed}");
     let replica = replica_of(&server);
@@ -327,7 +327,7 @@ fn script_is_limited_to_one_slot_in_cluster_mode() {
         (format!("1 {here} set {neighbour} x"), "-ERR Script attempted to access keys that do not hash"),
         (format!("0 set {there} x"), "-ERR Script attempted to access a non local key"),
         (format!("2 {here} {there} ping"), "-CROSSSLOT"),
-        (format!("1 {here} flushall"), "-ERR 'flushall' covers all keys"),
+        (format!("1 {here} flushall"), "-ERR 'flushall' operates on all keys"),
     ] {
         assert_starts(&eval(&mut owner, CALL, &words), error);
     }

@@ -1,4 +1,4 @@
-//! Command families, beyond what the random comparison with Redis covers.
+//! Tests for each command family that go beyond the randomized comparison with Redis.
 
 mod blocking;
 mod conditions;

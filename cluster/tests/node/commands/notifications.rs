@@ -39,8 +39,8 @@ impl ObservedServer {
 
     /// Runs a command. Returns its reply type and notifications.
     fn call(&mut self, words: &[Vec<u8>]) -> (char, Vec<String>) {
-        // Redis stores a key even if SET gives it a past expiry. Until it is looked up or collected, BITOP
-        // reports deleting it.
+        // Redis stores a key even if SET gives it an expiry in the past. Until the key is accessed or
+        // reclaimed, BITOP emits a deletion event for it.
         let expire = [b"EXISTS".to_vec(), words.get(1).cloned().unwrap_or_default()];
         let kind = self.client.call_all(&[words, &expire, &["PUBLISH", END, ""].map(Vec::from)])[0].kind;
         let mut told = vec![];

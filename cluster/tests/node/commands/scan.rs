@@ -39,7 +39,7 @@ fn returns_every_stable_key_despite_churn() {
     for count in ["7", "100", "1000"] {
         let mut number = 0;
         let found = scan_all(&mut client, &["COUNT", count], || {
-            // There are few calls, so a lot changes between them.
+            // The scan needs only a few calls, so make many changes between calls.
             for _ in 0..count.len() * 20 {
                 let slot = rng.below(12);
                 match rng.below(5) {

@@ -7,7 +7,7 @@ use crate::conformance::scripts::assert_matches_redis;
 use crate::support::raw::{RawClient, RawFrame};
 use crate::support::server::TestServer;
 
-/// Prose fields, for which we have our own wording.
+/// Free-text fields, whose wording differs from Redis.
 const TEXTS: &[&str] = &["summary", "complexity", "history", "replaced_by", "notes"];
 
 /// Commands with options that Redis 7.0 lacks.
@@ -24,7 +24,7 @@ fn text(frame: &RawFrame) -> String {
     String::from_utf8_lossy(&frame.text).into_owned()
 }
 
-/// Strips prose fields from a reply and sorts its sets and maps.
+/// Strips the free-text fields from a reply and sorts its sets and maps.
 fn normalize(frame: &RawFrame) -> String {
     let mut items: Vec<String> = match frame.kind {
         '%' => {
@@ -73,7 +73,7 @@ fn command_metadata_matches_redis() {
 }
 
 #[test]
-fn containers_list_exactly_their_subcommands() {
+fn container_commands_list_exactly_their_subcommands() {
     let server = TestServer::start(&["--cluster-enabled", "yes"]);
     let mut client = server.connect();
     let mut members: BTreeMap<String, Vec<String>> = BTreeMap::new();

@@ -28,8 +28,8 @@ const UNORDERED_PAIRS: &[&str] = &["hgetall"];
 /// Random replies. Only their shape is compared.
 const RANDOM: &[&str] = &["srandmember", "hrandfield", "zrandmember"];
 
-/// Time-valued replies, with the maximum difference allowed between the servers. The machine may be busy
-/// between the two calls.
+/// Commands that return times, with the maximum difference allowed between the servers. The machine may be
+/// busy between the two calls.
 const TIMES: &[(&str, i64)] = &[("ttl", 9), ("pttl", 9_000), ("expiretime", 9), ("pexpiretime", 9_000)];
 
 /// A family of commands, and the keys that they use.
@@ -105,7 +105,8 @@ impl ClientPair {
         Err(describe_mismatch(words, &ours, &redis))
     }
 
-    /// Removes the members our node popped at random from the other server, by name.
+    /// Takes the members that our node popped at random and removes the same members from the reference
+    /// server.
     fn compare_spop(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
         let ours = self.ours.call(words);
         let mut srem = vec![b"SREM".to_vec(), words.get(1).cloned().unwrap_or_default()];
@@ -134,7 +135,8 @@ impl ClientPair {
         if known { Ok(()) } else { Err(format!("randomkey\n  ours:  {ours:?}\n  redis: {redis:?}")) }
     }
 
-    /// Compares key counts. Redis counts a key created with a past expiry until it next encounters it.
+    /// Compares key counts. Redis keeps counting a key that was created with an expiry in the past until that
+    /// key is next accessed or reclaimed.
     fn compare_dbsize(&mut self) -> Result<(), String> {
         let equal = (0..500).any(|_| {
             let (ours, redis) = self.call(&["DBSIZE"]);

@@ -1,7 +1,7 @@
 //! Multi-client scripts that must get the same replies from our node and from redis-server.
 //!
-//! Each line is a client's letter and a request, whose reply is compared. An optional modifier goes between
-//! them:
+//! Each line consists of a letter that identifies the client and a request whose reply is compared. An
+//! optional modifier goes between the two:
 //!
 //! - `?`: compare only the reply type.
 //! - `~`: the reply's pairs may be in any order.
@@ -37,7 +37,7 @@ pub(crate) fn assert_each_matches_redis(options: &[&str], scripts: &[String]) {
     assert!(told.is_empty(), "{}", told.join("\n"));
 }
 
-/// Every line with its reply.
+/// Returns each line of the script together with its reply.
 fn replies(node: &TestNode, script: &str) -> Vec<String> {
     node.wire().call(&["FLUSHALL"]);
     let mut clients = BTreeMap::new();

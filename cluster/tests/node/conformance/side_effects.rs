@@ -18,7 +18,8 @@ const COMMANDS: usize = 6_000;
 /// Initial idle time of a key, in seconds.
 const IDLE_S: i64 = 5_000;
 
-/// The template keys: name prefix, count, and the command that creates them. The last ones never exist.
+/// The keys used by the templates: name prefix, count, and the command that creates them. The keys in the
+/// last entry are never created.
 const KEYS: &[(&str, usize, &str)] = &[
     ("{tag}h", 4, "HSET K f0 v0 f1 1 f2 2.5"),
     ("{tag}l", 4, "RPUSH K v0 v1 v2 v1"),
@@ -138,7 +139,8 @@ fn string_and_key_command_side_effects_match_redis() {
     run(strings::TEMPLATES);
 }
 
-/// The server's idle-time clock, in seconds. Redis's lags behind the wall clock.
+/// Returns the clock that the server uses for idle times, in seconds. In Redis, this clock lags behind the
+/// wall clock.
 fn clock_s(program: ServerBinary, client: &mut RawClient) -> u64 {
     if program == ServerBinary::Ours {
         return now_ms() / 1_000;

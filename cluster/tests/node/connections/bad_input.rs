@@ -7,7 +7,7 @@ use crate::conformance::scripts::assert_matches_redis;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// A node, and a bystander client that must be unaffected.
+/// A node, and a second client that must not be affected by the invalid input.
 struct Fixture {
     server: TestServer,
     bystander: RawClient,
@@ -60,7 +60,8 @@ fn slow_reader_neither_exhausts_memory_nor_starves_others() {
     assert_eq!(node.bystander.call(&[&b"SET"[..], b"big", &value]).text, b"OK");
     let mut greedy = node.server.connect();
     greedy.send_bytes("GET big\r\n".repeat(400).as_bytes());
-    // The node stops serving the client once enough unread replies pile up. They total 800 MiB.
+    // The node stops serving the client once too many unread replies accumulate. The replies to all requests
+    // would total 800 MiB.
     let mut before = 0;
     wait::until("it waits", || {
         node.assert_bystander_unaffected();

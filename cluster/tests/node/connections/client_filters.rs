@@ -88,16 +88,16 @@ fn check_redirects(primary_port: u16, replica_port: u16) {
 }
 
 #[test]
-fn replies_match_recordings() {
+fn replies_match_recording() {
     let primary = primary();
     let replica = replica_of(&primary);
     check_filters(primary.node.port());
     check_redirects(primary.node.port(), replica.node.port());
 }
 
-/// Debian's redis-server has none of this.
+/// Debian's redis-server does not support these features.
 #[test]
-fn other_server_valkey_gives_the_same_replies() {
+fn other_server_replies_match_recording() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     let folder = TestDir::new("filters");
     let primary = TestNode::redis(folder.path(), &[]);

@@ -261,7 +261,8 @@ fn blocked_client_is_unblocked_with_timeout_or_error() {
 #[test]
 fn connections_beyond_maxclients_are_rejected_with_error() {
     let server = TestServer::start(&["--maxclients", "5"]);
-    // Query through one of the five. An extra connection would still count briefly after closing.
+    // Use one of the five existing clients for the query. An extra connection would still be counted for a
+    // short time after it closed.
     let mut clients = vec![server.connect()];
     wait::until("the test's own are gone", || clients[0].cmd("INFO clients").contains("connected_clients:1"));
     clients.extend((1..5).map(|_| server.connect()));
@@ -285,7 +286,7 @@ fn idle_timeout_does_not_apply_to_subscribed_or_blocked_clients() {
     let [mut waiting, mut listener, mut idle] = [server.connect(), server.connect(), server.connect()];
     waiting.send_line("BLPOP l 0");
     listener.cmd("SUBSCRIBE c");
-    // The node measures from the request, not from when the reply is read.
+    // The node measures idle time from the request, not from when the reply is read.
     let begin = Instant::now();
     idle.cmd("PING");
     assert!(idle.try_read().is_none());

@@ -71,7 +71,7 @@ impl Http {
 }
 
 #[test]
-fn keys_are_the_same_over_http_and_resp() {
+fn http_and_resp_share_the_same_keyspace() {
     let (server, http) = Http::start(&[]);
     let mut client = server.connect();
     http.expect(404, "GET /keys/k", &[]);

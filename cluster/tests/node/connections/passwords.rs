@@ -4,7 +4,7 @@ use crate::conformance::scripts::assert_matches_redis;
 use crate::support::server::TestServer;
 
 #[test]
-fn reveals_nothing_before_auth() {
+fn no_information_is_exposed_before_authentication() {
     assert_matches_redis(
         &["--requirepass", "secret"],
         "a GET k
@@ -79,7 +79,7 @@ fn request_size_is_limited_before_auth() {
 }
 
 #[test]
-fn closes_unauthenticated_client_that_never_reads() {
+fn disconnects_unauthenticated_client_that_never_reads() {
     let server = TestServer::start(&["--requirepass", "secret"]);
     let before = server_memory(&server);
     let mut clients: Vec<_> = (0..8).map(|_| server.connect()).collect();

@@ -144,7 +144,7 @@ fn certificate_is_reloaded_without_restart() {
     assert_eq!(wire.call(&["CONFIG", "SET", "tls-cert-file", &path]).as_str(), Some("OK"));
     assert!(pings(&second.authority()) && !pings(&old));
 
-    // With no command at all, the node picks up the new files automatically.
+    // The node also reloads the new files automatically, without any command.
     let third = Certificates::new(encrypted.folder.path(), "third");
     renew(&third);
     wait::until("the new certificate is used", || pings(&third.authority()));

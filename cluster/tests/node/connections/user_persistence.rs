@@ -1,4 +1,4 @@
-//! Users belong to no slot, but persist like keys across restarts, syncs and failovers.
+//! ACL users are not stored in any slot, but like keys, they persist across restarts, syncs and failovers.
 
 use std::fs;
 
@@ -48,7 +48,8 @@ fn replica_receives_users_through_log_and_full_sync() {
     expect(&mut ana, "AUTH ana any");
     expect(&mut client, "ACL SETUSER ben\nACL DELUSER ana → :1");
     assert!(ana.try_read().is_none());
-    // In each case the change is no longer in the log: different users, the same users, and none.
+    // In each case, the change is no longer in the log. The cases leave the primary with different users, the
+    // same users, and no added users.
     for (change, names) in [
         ("ACL SETUSER cleo", "*[$ben, $cleo, $default]"),
         ("ACL SETUSER dan\nACL DELUSER dan → :1", "*[$ben, $cleo, $default]"),

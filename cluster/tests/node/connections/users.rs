@@ -206,7 +206,7 @@ fn blocked_or_monitoring_client_is_closed_only_on_revocation() {
 }
 
 #[test]
-fn read_only_user_cannot_modify_key() {
+fn read_only_user_cannot_modify_keys() {
     let server = TestServer::start(&[]);
     expect(
         &mut server.connect(),

@@ -1,7 +1,7 @@
 //! Broken disks: a full device, a device that cannot sync, and files that cannot be created during a log
 //! rewrite. The tests check the node's errors, which commands still work, and which data survives.
 //!
-//! They replace one of the node's files with a device (`/dev/full`, `/dev/null`) or a directory, so the
+//! The tests replace one of the node's files with a device (`/dev/full`, `/dev/null`) or a directory, so the
 //! errors come from the OS itself.
 
 use rustidocs_runtime::testing::{Process, TestDir, binary, wait};

@@ -117,7 +117,7 @@ fn appendfsync_always_acks_only_writes_on_disk() {
 }
 
 #[test]
-fn first_start_on_full_disk_does_not_break_next_start() {
+fn node_starts_after_initial_startup_fails_on_full_disk() {
     let folder = TestDir::new("full");
     let mut command = std::process::Command::new("/bin/sh");
     command

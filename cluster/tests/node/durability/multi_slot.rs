@@ -41,7 +41,7 @@ fn transfer(client: &mut RawClient, count: usize) {
     client.call_all(&(first..first + count).flat_map(one).collect::<Vec<_>>());
 }
 
-/// Amounts vary, so halves of two transfers rarely cancel out.
+/// Returns a varying amount, so that two partially applied transfers rarely cancel each other out.
 fn amount(number: usize) -> &'static str {
     ["1", "10", "100", "1000", "10000"][number % 5]
 }

@@ -31,7 +31,7 @@ pub(crate) fn kill_and_start(server: &mut TestServer) -> RawClient {
 }
 
 #[test]
-fn all_effects_survive_a_crash_and_log_rewrite() {
+fn all_writes_survive_a_crash_and_log_rewrite() {
     let mut server = start();
     let seed = std::env::var("RECOVERY_SEED").map_or_else(|_| random_u64(), |seed| seed.parse().unwrap());
     println!("RECOVERY_SEED={seed}");
@@ -119,7 +119,7 @@ fn expiry_survives_a_crash() {
     client.cmd("RPUSH list x");
     client.cmd("PEXPIRE list 400");
     client.cmd("SET gone v PX 1");
-    // These two must still exist at the next command, even on a busy machine.
+    // These two keys must still exist when the next command runs, even on a busy machine.
     client.cmd("SET kept v PX 3000");
     client.cmd("PERSIST kept");
     client.cmd("SET again v PX 3000");
@@ -133,8 +133,8 @@ fn expiry_survives_a_crash() {
     wait::until("the others expire", || client.cmd("EXISTS near list again gone") == ":0");
     wait::until("and are given back", || client.cmd("DBSIZE") == ":2");
     let mut client = kill_and_start(&mut server);
-    // No client waited for their deletion, so it may not have been logged before the kill. If so, they expire
-    // again.
+    // No client waited for these keys to be deleted, so the deletion may not have been logged before the
+    // kill. In that case, the keys expire again.
     wait::until("they stay away", || client.cmd("DBSIZE") == ":2");
 }
 
@@ -213,7 +213,7 @@ pub(crate) fn log_of(server: &TestServer, key: &str) -> PathBuf {
         .unwrap()
 }
 
-/// Restarts the node on its files, expecting it to exit. Returns its output.
+/// Restarts the node with its existing files and expects it to exit. Returns its output.
 fn startup_error(server: &TestServer) -> String {
     startup_error_with(server, &["--appendonly", "yes"])
 }
@@ -231,7 +231,7 @@ fn startup_error_with(server: &TestServer, options: &[&str]) -> String {
 /// A node that was killed after writing records one by one to the log for `{t}`. Its journal could repair
 /// that log.
 fn with_records() -> (TestServer, PathBuf) {
-    // Nothing is synced until a client waits, and then only the journal is.
+    // Nothing is synced until a client waits for durability, and even then only the journal is synced.
     let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "no"]);
     let mut client = server.connect();
     let log = log_of(&server, "{t}0");
@@ -277,7 +277,7 @@ fn run_offline(task: &str, server: &TestServer) -> (bool, String) {
 }
 
 #[test]
-fn healthy_ranges_are_served_while_corrupt_one_awaits_repair() {
+fn corrupt_range_does_not_block_healthy_ranges() {
     let (mut server, log) = with_records();
     let mut bytes = fs::read(&log).unwrap();
     let (before, at) = (offset_of(&bytes, "value-8-of-twenty"), offset_of(&bytes, "value-9-of-twenty"));
@@ -323,7 +323,7 @@ fn journal_restores_log_data_lost_in_power_failure() {
 }
 
 #[test]
-fn torn_tail_is_truncated_and_reported() {
+fn incomplete_last_record_is_truncated_and_reported() {
     let (mut server, log) = with_records();
     remove_journal(&server);
     let whole = fs::read(&log).unwrap();
@@ -357,7 +357,7 @@ fn foreign_log_file_is_rejected_and_left_untouched() {
     fs::write(&log, &whole).unwrap();
     server.node.start();
     assert_eq!(server.connect().cmd("DBSIZE"), ":21");
-    // Once started, the node knows its log's length, so it also detects an emptied file.
+    // The node records the length of its log at startup, so it can also detect a file that was emptied.
     server.node.kill();
     fs::write(&log, b"").unwrap();
     let said = start_corrupted(&mut server);
@@ -412,7 +412,7 @@ fn two_processes_cannot_run_as_same_cluster_node() {
 }
 
 #[test]
-fn torn_tail_is_kept_when_truncation_is_disabled() {
+fn incomplete_last_record_is_kept_when_truncation_is_disabled() {
     let (server, log) = with_records();
     remove_journal(&server);
     let whole = fs::read(&log).unwrap();

@@ -1,4 +1,5 @@
-//! A node replacing Redis: it imports the files or reports why it cannot. It can also export its data again.
+//! Replacing Redis with a node, which either imports the Redis files or reports why it cannot. The node can
+//! also export its data back to Redis.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -49,7 +50,7 @@ pub(crate) fn snapshot(port: u16, dir: &Path) -> Vec<u8> {
     fs::read(dir.join("dump.rdb")).unwrap()
 }
 
-/// Starts a node with a log in a redis-server's directory.
+/// Starts a node, with its log enabled, in the data directory of a redis-server.
 fn in_place_of(redis: &TestNode, options: &[&str]) -> TestServer {
     TestServer::start(&[&["--appendonly", "yes", "--dir", redis.dir().to_str().unwrap()], options].concat())
 }
@@ -76,7 +77,8 @@ fn redis_files_are_imported_once_and_left_untouched() {
         if has_expiring_fields(&mut theirs) {
             run(&mut theirs, EXPIRING_FIELDS);
         }
-        // A command-format base file cannot hold a deleted pending entry. Redis loses it too.
+        // A base file in command format cannot represent a pending entry that was deleted. Redis loses that
+        // entry too.
         run(&mut theirs, "XACK jobs g 2-0 | SAVE");
         if options.contains(&"yes") {
             run(&mut theirs, "BGREWRITEAOF");
@@ -120,9 +122,10 @@ fn interrupted_import_restarts_without_mixing_in_other_files() {
 }
 
 #[test]
-fn copy_with_ambiguous_file_times_is_rejected() {
+fn copied_files_with_ambiguous_timestamps_are_rejected() {
     let source = TestServer::start(&[]);
-    // A late copy is detectable from the snapshot; one made right after shutdown, only from the older base.
+    // If the files were copied much later, the snapshot reveals that. If they were copied right after
+    // shutdown, only the older base file does.
     for late in ["dump.rdb", "appendonlydir/base.rdb"] {
         let folder = TestDir::new("redis");
         let (dir, log) = (folder.path(), folder.path().join("appendonlydir"));
@@ -196,7 +199,7 @@ fn redis_loads_point_in_time_snapshot() {
     let before = describe_keys(&mut ours);
     redis.terminate();
     std::thread::scope(|scope| {
-        // These keys are in partitions near both ends.
+        // These keys are in partitions near the start and the end of the keyspace.
         run(&mut ours, "MSET b 0 a 0");
         let taking = scope.spawn(|| snapshot(server.node.port(), redis.dir()));
         for round in (1..).take_while(|_| !taking.is_finished()) {

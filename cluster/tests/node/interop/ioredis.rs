@@ -26,6 +26,6 @@ fn passes_smoke_test() {
 }
 
 #[test]
-fn scan_misses_no_keys_despite_float_cursors() {
+fn scan_returns_all_keys_despite_float_cursors() {
     assert_eq!(run("scan.mjs"), "found 50000 keys\n");
 }

@@ -10,8 +10,8 @@ use crate::support::redis_data::{
 };
 use crate::support::server::TestServer;
 
-/// Values in encodings that Debian's redis-server does not write: version, bytes, a request, and its reply.
-/// It can read those up to version 9.
+/// Values in encodings that Debian's redis-server does not write. Each row has the version, the bytes, a
+/// request and its reply. That server can read the encodings up to version 9.
 const FORMS: &str = "
  9 | 0a 1d 1d000000170000000500 00026162 04f8 02fe9c 03c0e803 04f0c0bdf0 ff | LRANGE k 0 -1 | *[$ab, $7, $-100, $1000, $-1000000]
  9 | 0e 01 1b 1b000000100000000200 00d000000080 06e00000000001000000 ff | LRANGE k 0 -1 | *[$-2147483648, $4294967296]
@@ -32,7 +32,7 @@ const FORMS: &str = "
 /// Rejected values: version, bytes, and part of the error.
 const REFUSED: &str = "
 15 | 00 0161 | version or checksum
-14 | 1c 00 | cannot hold an array
+14 | 1c 00 | does not support arrays
 14 | 07 81 45e25238df912c03 | module type ReJSON-RL
 14 | 16 01 0161 c001 05d8c32cbb030000 | RDB type 22
 14 | 1b 00 00 0500 0000 0000 01 00 4064 4064 01 | XADD IDMP

@@ -1,4 +1,5 @@
-//! Unmodified redis-py from Debian, in cluster mode and, through `cluster-proxy`, without it.
+//! Tests with unmodified redis-py from Debian, both as a cluster client and as a standalone client via
+//! `cluster-proxy`.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! REPLICAOF a running Redis or Valkey.
+//! Using REPLICAOF to replicate from a running Redis or Valkey server.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -25,7 +25,7 @@ fn field(client: &mut RawClient, name: &str) -> String {
     info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')).expect(name).to_owned()
 }
 
-/// Waits until a node has caught up, judging by the offsets an operator would compare.
+/// Waits until a node has caught up, by comparing replication offsets as an operator would.
 fn wait_for_catch_up(theirs: &mut RawClient, server: &TestServer) {
     wait::until("the node has everything", || {
         let trouble = server.info("replication", "master_link_trouble");

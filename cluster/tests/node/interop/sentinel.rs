@@ -45,7 +45,7 @@ fn sentinel_promotes_replica_and_demotes_old_primary() {
     replica.terminate();
     let _replica = start_replica();
     wait::until("it is still the primary", || says(replica_port, &["APPEND", "key", "!"], "6"));
-    // Sentinel sends this only after 8 seconds.
+    // Send the commands directly, since Sentinel would wait 8 seconds before sending them.
     primary.start();
     let mut old = primary.wire();
     old.call(&["MULTI"]);

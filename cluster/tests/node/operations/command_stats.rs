@@ -113,7 +113,7 @@ fn slow_log_requests(client: &mut RawClient) -> Vec<String> {
 }
 
 #[test]
-fn zero_threshold_puts_every_command_in_slow_log() {
+fn zero_slow_log_threshold_logs_every_command() {
     let server = TestServer::start(&["--slowlog-log-slower-than", "0", "--requirepass", "secret"]);
     let mut client = server.connect();
     client.cmd("AUTH secret");
@@ -129,13 +129,13 @@ fn zero_threshold_puts_every_command_in_slow_log() {
 }
 
 #[test]
-fn slow_call_of_fast_command_is_logged() {
+fn unusually_slow_call_appears_in_slow_log() {
     let server = TestServer::start(&["--slowlog-log-slower-than", "1000"]);
     let mut client = server.connect();
     let mut many = vec!["EXISTS".to_owned()];
     many.extend((0..200_000).map(|number| format!("key{number}")));
     assert_eq!(format!("{:?}", client.call(&many)), ":0");
-    // The readiness PING may precede it in the log.
+    // The log may start with the PING from the readiness check.
     assert!(
         slow_log_requests(&mut client).iter().any(|entry| entry.starts_with("EXISTS key0 key1 ")),
         "a long request"
@@ -182,7 +182,7 @@ fn client_list_reports_last_command() {
 }
 
 #[test]
-fn modifying_a_string_in_place_makes_its_encoding_raw() {
+fn in_place_string_update_switches_to_raw_encoding() {
     let shown = |lines: &str| lines.lines().map(|line| format!("a {line}\na OBJECT ENCODING s\n")).collect();
     let scripts: [String; 3] = [
         shown("APPEND s 12\nAPPEND s x\nEXPIRE s 100\nSET s 10\nSETRANGE s 0 2\nINCR s\nAPPEND s ''"),

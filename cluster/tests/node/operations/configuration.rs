@@ -67,7 +67,7 @@ fn config_get_and_set_match_redis() {
 }
 
 #[test]
-fn changing_immutable_setting_is_rejected_by_name() {
+fn changing_an_immutable_setting_fails_and_reports_its_name() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for name in
@@ -136,7 +136,7 @@ fn invalid_config_fails_startup_with_location_and_reason() {
         (&["--tls-cert-file", "a.crt"], "'tls-key-file': tls-cert-file requires a matching key"),
         (&["--cluster-enabled", "yes", "--tls-cluster", "yes"], "'tls-cert-file': TLS requires both"),
         (&["--tls-replication", "yes"], "'tls-cert-file': TLS requires both"),
-        (&["--tls-protocols", "SSLv3"], "'tls-protocols': SSLv3 is not spoken here"),
+        (&["--tls-protocols", "SSLv3"], "'tls-protocols': unsupported protocol SSLv3"),
         (&["--save", "60", "1", "--appendonly", "no"], "'save': snapshots are not supported"),
         (&["--bind", "203.0.113.1"], "Could not create server TCP listening socket 203.0.113.1:"),
     ] {
@@ -173,7 +173,7 @@ fn help_and_version_are_printed() {
 }
 
 #[test]
-fn rewrite_updates_file_for_next_start() {
+fn config_rewrite_persists_settings_across_restart() {
     let folder = TestDir::new("rewrite");
     let file = folder.path().join("node.conf");
     let port = ports::free_port();

@@ -1,4 +1,4 @@
-//! The INFO fields that monitoring tools graph: each tracks what it measures.
+//! Checks that the INFO fields used by monitoring tools report accurate values.
 
 use rustidocs_runtime::testing::wait;
 
@@ -6,7 +6,7 @@ use crate::replication::{primary, replica_of, rewrite, wait_in_sync};
 use crate::support::server::TestServer;
 
 #[test]
-fn traffic_is_counted_exactly_even_after_disconnect() {
+fn traffic_counters_include_disconnected_clients() {
     let server = TestServer::start(&["--availability-zone", "north"]);
     assert_eq!(server.info("server", "availability_zone"), "north");
     let mut client = server.connect();

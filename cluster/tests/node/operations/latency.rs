@@ -9,7 +9,7 @@ fn number(frame: &RawFrame) -> u64 {
 }
 
 #[test]
-fn replies_without_samples_match_redis() {
+fn empty_latency_reports_match_redis() {
     assert_matches_redis(
         &[],
         "a LATENCY LATEST
@@ -83,7 +83,7 @@ fn large_requests_and_replies_have_separate_logs() {
     let mut client = server.connect();
     client.cmd("CONFIG SET commandlog-large-request-max-len 1 commandlog-large-reply-max-len 2");
     let value = "v".repeat(300);
-    // These are surrounded by runs of short commands.
+    // The large requests and replies are pipelined together with short commands.
     client.call_all(&[["SET", "a", &value], ["SET", "b", &value], ["SET", "c", "v"]]);
     client.call_all(&[["GET", "c"], ["GET", "a"], ["GET", "c"]]);
     let [requests, replies] = ["large-request", "large-reply"].map(|log| {

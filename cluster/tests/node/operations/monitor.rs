@@ -1,4 +1,4 @@
-//! MONITOR.
+//! Tests for the MONITOR command.
 
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{TestDir, TestNode};
@@ -6,7 +6,8 @@ use rustidocs_runtime::testing::{TestDir, TestNode};
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// Runs requests while another client monitors. Returns its output without timestamps or addresses.
+/// Runs requests while another client is in MONITOR mode. Returns the monitor output without timestamps or
+/// addresses.
 fn monitor_output(node: &TestNode, requests: &[Vec<&[u8]>]) -> Vec<String> {
     let (mut monitor, mut client) =
         (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));

@@ -1,4 +1,4 @@
-//! Every setting works, or the node reports that it does not support the value.
+//! Checks that every setting either takes effect or is reported as unsupported for the given value.
 //!
 //! Each setting is tested here or in the file listed for it.
 
@@ -198,7 +198,7 @@ fn non_default_value(SettingSpec(name, kind, default, ..): &SettingSpec) -> Vec<
 }
 
 #[test]
-fn every_supported_setting_has_test() {
+fn every_supported_setting_has_a_test() {
     let works = ROWS.iter().filter(|row| row.4 == SupportLevel::Works).map(|row| row.0);
     assert_eq!(works.collect::<Vec<_>>(), SHOWN.iter().map(|(name, _)| *name).collect::<Vec<_>>());
     for (name, file) in SHOWN {
@@ -422,7 +422,7 @@ fn lfu_counter_rate_follows_settings() {
 }
 
 #[test]
-fn log_is_rewritten_at_configured_growth() {
+fn log_is_rewritten_when_it_reaches_the_growth_threshold() {
     let grown = |percentage: &str| {
         let options = [
             ["--appendonly", "yes"],

@@ -15,13 +15,13 @@ const ON_REDIS_PY_5: [&str; 2] = ["with_arq.py", "with_limits.py"];
 /// A running client. Killed along with its workers on drop.
 pub(super) struct ClientProcess {
     process: Process,
-    /// Its working directory.
+    /// The client's working directory.
     pub(super) folder: TestDir,
 }
 
 impl ClientProcess {
-    /// Starts a client. `job` is its file, optionally followed by a space and a variant. `mode` is `node` or
-    /// `cluster`.
+    /// Starts a client. `job` is the name of the client's script, optionally followed by a space and a
+    /// variant. `mode` is `node` or `cluster`.
     pub(super) fn start(job: &str, port: u16, mode: &str) -> ClientProcess {
         let (file, variant) = job.split_once(' ').map_or((job, None), |(file, rest)| (file, Some(rest)));
         let programs = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs");
@@ -67,7 +67,7 @@ impl Drop for ClientProcess {
     }
 }
 
-/// The Python interpreter with the packages a file needs.
+/// Returns the Python interpreter that has the packages required by a script.
 fn python(file: &str) -> PathBuf {
     let name = if ON_REDIS_PY_5.contains(&file) { "redis-5" } else { "redis-8" };
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../target/programs/{name}/bin/python"));

@@ -1,8 +1,8 @@
-//! A job queue on six nodes: its replica stalls, and then its primary is killed. `examples/lost_jobs.rs` runs
-//! BullMQ on Valkey too.
+//! Runs a job queue on a six-node cluster, stalls the replica of the queue's shard, and then kills the
+//! primary. `examples/lost_jobs.rs` also runs BullMQ on Valkey.
 //!
 //! The client adds jobs faster than its worker runs them, and prints `under load`. When the file `recovered`
-//! appears, it adds 100 more, lets the worker drain the queue, and prints its counts.
+//! appears, the client adds 100 more jobs, lets the worker drain the queue, and prints the job counts.
 
 use std::time::{Duration, Instant};
 use std::{fmt, fs, thread};
@@ -12,7 +12,7 @@ use rustidocs_runtime::testing::{Cluster, wait};
 
 use super::client::ClientProcess;
 
-/// A stall after which the replica is still in the in-sync set, unless the machine is very busy.
+/// A stall that is short enough for the replica to stay in the in-sync set, unless the machine is very busy.
 pub(super) const SHORT_STALL: Duration = Duration::from_millis(500);
 
 /// A stall that drops the replica from the in-sync set, so our nodes will not elect it.
@@ -20,7 +20,8 @@ pub(super) const LONG_STALL: Duration = Duration::from_secs(2);
 
 const NODE_TIMEOUT_MS: &str = "5000";
 
-/// Time allowed for the replica's election. If none happens, the killed primary is restarted.
+/// How long to wait for the replica to be elected. If it is not elected in time, the killed primary is
+/// restarted.
 const ELECTION: Duration = Duration::from_secs(15);
 
 /// The nodes that initially hold the queue. Its keys have the hash tag `{b}`.
@@ -31,7 +32,7 @@ const REPLICA: usize = 3;
 #[derive(Debug, Clone, Copy)]
 pub(super) enum JobQueue {
     BullMq,
-    /// Not cluster-aware, so it relies on our nodes to forward its commands.
+    /// Celery is not cluster-aware, so it relies on our nodes to forward its commands.
     Celery,
 }
 

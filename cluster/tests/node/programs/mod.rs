@@ -1,7 +1,7 @@
 //! Unmodified software from the Redis ecosystem, each running a minimal real workload from `tests/programs`.
 //!
-//! Three run by default. `cargo xtask test --programs` installs the rest and runs them all. With
-//! `RUSTIDOCS_OTHER_SERVER`, the same jobs run on that server.
+//! Three of the tests run by default. `cargo xtask test --programs` installs the remaining programs and runs
+//! all tests. If `RUSTIDOCS_OTHER_SERVER` is set, the same jobs run on that server.
 //!
 //! # Layout
 //!
@@ -21,7 +21,8 @@ fn server() -> ServerBinary {
     if binary::other_server().is_some() { ServerBinary::Redis } else { ServerBinary::Ours }
 }
 
-/// Runs a job on a standalone node. `job` is its file, optionally followed by a space and a variant.
+/// Runs a job on a standalone node. `job` is the name of the script, optionally followed by a space and a
+/// variant.
 fn run_standalone(job: &str) {
     let folder = TestDir::new("node");
     let node = TestNode::start_in(server(), folder.path(), &["--appendonly", "yes"]);

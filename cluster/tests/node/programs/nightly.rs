@@ -22,7 +22,7 @@ fn celery_runs_tasks_and_chords() {
 }
 
 #[test]
-fn rq_runs_jobs_that_depend_on_others() {
+fn rq_runs_jobs_with_dependencies() {
     run_standalone("with_rq.py");
 }
 
@@ -67,17 +67,17 @@ fn django_redis_guards_a_counter_with_a_lock() {
 }
 
 #[test]
-fn channels_delivers_to_group() {
+fn django_channels_delivers_group_messages() {
     run_standalone("with_channels.py core");
 }
 
 #[test]
-fn channels_delivers_to_group_via_pubsub() {
+fn django_channels_delivers_group_messages_via_pubsub() {
     run_standalone("with_channels.py pubsub");
 }
 
 #[test]
-fn limits_enforces_each_strategy() {
+fn limits_library_enforces_each_rate_limiting_strategy() {
     run_in_both_modes("with_limits.py");
 }
 

@@ -1,4 +1,5 @@
-//! A replica that was offline for longer than the logs cover receives only the slots that differ.
+//! If a replica was offline for so long that the logs no longer contain the writes it missed, it receives
+//! only the slots that differ.
 
 use std::fs;
 use std::path::Path;
@@ -18,7 +19,7 @@ use crate::support::load::StopGuard;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// An expiry time that no test reaches.
+/// An expiry time far enough in the future that it never passes during a test.
 const FAR_MS: u64 = 4_000_000_000_000;
 
 /// Writes keys of every type in all ranges, a slot with many keys, and a long value.
@@ -45,7 +46,7 @@ fn send_all(client: &mut RawClient, lines: &[String]) {
     }
 }
 
-/// Writes to every range, and undoes it. The logs grow, but the data stays the same.
+/// Sets and then deletes a key in every range. The logs grow, but the data stays the same.
 fn write_and_undo(client: &mut RawClient) {
     for range in 0..RANGES {
         let key =
@@ -61,16 +62,17 @@ fn write_and_undo(client: &mut RawClient) {
     }
 }
 
-/// Counts of ranges with received data, identical ranges, and received slots.
+/// Returns the number of ranges that received data, the number of ranges that already matched, and the number
+/// of slots received.
 fn sync_counts(replica: &TestServer) -> (u64, u64, u64) {
     let number = |name| replica.number("replication", name);
     (ranges_received(replica), number("ranges_equal"), number("slots_received"))
 }
 
 #[test]
-fn only_differing_slot_is_sent_when_logs_are_too_short() {
+fn only_the_changed_slot_is_sent_when_logs_are_too_short() {
     let primary = primary();
-    // Keep the background comparison out of this test.
+    // Disable the background comparison so that it does not affect this test.
     assert_eq!(primary.connect().cmd("CONFIG SET repl-digest-period 0"), "+OK");
     let mut replica = replica_of(&primary);
     fill(&primary);
@@ -84,13 +86,13 @@ fn only_differing_slot_is_sent_when_logs_are_too_short() {
     assert_same_data(&primary, &replica);
     assert_eq!(sync_counts(&replica), (1, RANGES as u64 - 1, 1));
     assert_eq!(replica.connect().cmd("GET key:7"), "$other");
-    // From now on, it follows the primary's log in each range.
+    // From now on, the replica streams the primary's log for every range.
     for n in 0..600 {
         client.cmd(&format!("APPEND key:{n} +"));
         client.cmd(&format!("RPUSH list:{n} +"));
     }
     assert_same_data(&primary, &replica);
-    // The replica has persisted it all.
+    // The replica has persisted all the data.
     assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
     let before = contents(&mut client);
     replica.node.kill();
@@ -104,7 +106,7 @@ fn only_differing_slot_is_sent_when_logs_are_too_short() {
 }
 
 #[test]
-fn expiry_type_and_deletion_count_as_differences() {
+fn detects_expiry_changes_type_changes_and_deletions() {
     let primary = primary();
     let mut replica = replica_of(&primary);
     fill(&primary);
@@ -164,7 +166,7 @@ fn writes_during_comparison_are_neither_lost_nor_duplicated() {
     let primary = primary();
     let mut replica = replica_of(&primary);
     fill(&primary);
-    // One key for each writer in each range. All are 0 while the replica is connected.
+    // Each writer has one key in each range. All values are 0 while the replica is connected.
     let in_range = |name: &str, range: usize| {
         (0..).map(|n| format!("{name}:{n}")).find(|key| Slot::for_key(key.as_bytes()).range() == range)
     };
@@ -282,7 +284,8 @@ fn killing_replica_during_catch_up_loses_no_quorum_writes() {
                 info.contains("aof_rewrite_in_progress:0")
             });
             cluster.node_mut(3).start();
-            // Each round kills it a little later: in the middle of the first range, or after some ranges.
+            // Each round kills the replica a little later: in the middle of the first range, or after several
+            // ranges.
             wait::until("some ranges have come", || {
                 let replica = cluster.node(3);
                 let ranges = number(replica, "ranges_received") + number(replica, "ranges_equal");
@@ -331,7 +334,7 @@ fn replica_that_crashed_mid_sync_is_not_promoted() {
     let mut client = raw(cluster.node(0));
     assert_eq!(client.cmd(&format!("SET {key} saved")), "+OK");
     assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
-    // Both are in the in-sync set.
+    // The primary and the replica are both in the in-sync set.
     cluster.node_mut(0).kill();
     cluster.node_mut(3).kill();
     simulate_crash_during_sync(cluster.node(3).dir(), 2);

@@ -1,4 +1,5 @@
-//! The `consistency` setting: QUORUM and ALL for clients that cannot request them.
+//! The `consistency` setting, which enables QUORUM or ALL for clients that cannot request a consistency level
+//! themselves.
 
 use std::time::Duration;
 
@@ -49,7 +50,7 @@ fn setting_applies_unless_client_overrides_it() {
     assert_eq!(client.cmd("RESET"), "+RESET");
     check(&cluster, &mut client, true);
 
-    // The connected node's setting applies, not the key owner's.
+    // The setting comes from the node that the client is connected to, not from the node that owns the key.
     let mut client = raw(cluster.node(1));
     check(&cluster, &mut client, false);
     assert_eq!(client.cmd("CONFIG SET consistency quorum"), "+OK");

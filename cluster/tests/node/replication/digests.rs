@@ -30,10 +30,10 @@ fn number(server: &TestServer, field: &str) -> u64 {
     server.number("replication", field)
 }
 
-/// Waits until the replica has compared all slots this many more times.
+/// Waits until the replica has completed the given number of additional comparison rounds over all slots.
 ///
-/// After each step, the primary sleeps 100 times as long as the step took. A busy machine thus makes a round
-/// much longer, so each quarter gets its own timeout.
+/// After each step, the primary sleeps 100 times as long as the step took. A round can therefore take much
+/// longer on a busy machine, so each quarter of a round has its own timeout.
 fn wait_for_rounds(replica: &TestServer, rounds: u64) {
     let checked = || number(replica, "range_digests_checked");
     let before = checked();
@@ -42,7 +42,8 @@ fn wait_for_rounds(replica: &TestServer, rounds: u64) {
     }
 }
 
-/// Fills memory until more keys are evicted. With so few round trips, a FLUSHALL rarely intervenes.
+/// Fills memory until more keys are evicted. This takes few round trips, so it is rarely interrupted by a
+/// FLUSHALL.
 fn fill_until_evicted(primary: &TestServer) {
     let evicted = || primary.number("stats", "evicted_keys");
     let (before, value) = (evicted(), "x".repeat(4_000));
@@ -54,7 +55,7 @@ fn fill_until_evicted(primary: &TestServer) {
     });
 }
 
-/// Overwrites bytes in a range's log with others of the same length, keeping the record valid.
+/// Replaces a byte sequence in a range's log with another of the same length, keeping the record valid.
 fn alter(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
     assert_eq!(old.len(), new.len());
     let range = node.join(format!("appendonlydir/range-{:02}", Slot::for_key(key).range()));

@@ -1,5 +1,5 @@
-//! Primaries and replicas that violate the replication protocol: no data is lost, and no one else is
-//! affected.
+//! Primaries and replicas that violate the replication protocol must not cause data loss or affect other
+//! connections.
 
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
@@ -12,7 +12,7 @@ fn frame(kind: u8, bytes: &[u8]) -> Vec<u8> {
     [&[kind][..], &(bytes.len() as u32).to_le_bytes(), bytes].concat()
 }
 
-/// Makes a node replicate from the test, and returns its link.
+/// Makes a node replicate from a fake primary run by the test, and returns the replication connection.
 fn link_of(replica: &TestServer) -> (std::net::TcpStream, std::net::TcpListener) {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut client = replica.connect();

@@ -41,7 +41,7 @@ pub(crate) fn wait_in_sync(primary: &TestServer, replica: &TestServer) {
     });
 }
 
-/// Checks that both have the same keys with the same values.
+/// Checks that both nodes have the same keys and values.
 pub(crate) fn assert_same_data(primary: &TestServer, replica: &TestServer) {
     wait_in_sync(primary, replica);
     let (ours, theirs) = (contents(&mut primary.connect()), contents(&mut replica.connect()));
@@ -150,7 +150,8 @@ fn reconnected_replica_resyncs_only_ranges_missing_from_log() {
     assert_same_data(&primary, &replica);
     assert_eq!(ranges_received(&replica), 0, "the log leads there");
     replica.node.kill();
-    // One range gets a write, and all are rewritten. The replica is already up to date on the others.
+    // Write to one range, then rewrite the logs of all ranges. The replica is already up to date on the
+    // remaining ranges.
     primary.connect().cmd("SET foo 1");
     rewrite(&primary);
     replica.node.start();
@@ -242,7 +243,7 @@ fn wait_and_waitaof_count_replica_acknowledgments() {
     assert_eq!(client.cmd("WAIT 2 10000"), ":2");
     client.cmd("SET a 2");
     assert_eq!(client.cmd("WAITAOF 1 2 10000"), "*[:1, :2]");
-    // A stopped replica is not counted for new writes, and after a while not at all.
+    // A stopped replica is not counted for new writes, and after a while it is not counted for any writes.
     let stopped = replicas[0].node.process().unwrap();
     stopped.pause();
     client.cmd("SET a 3");
@@ -343,13 +344,13 @@ fn empty_or_stale_primary_does_not_wipe_replica() {
         assert_eq!(replica.connect().cmd("GET precious"), "$1");
     };
     refused(&replica);
-    // With its old files, the primary resumes where they end.
+    // Restarted with its old files, the primary resumes from the end of its log.
     primary.node.terminate();
     fs::remove_dir_all(&log).unwrap();
     fs::rename(&older, &log).unwrap();
     primary.node.start();
     assert_same_data(&primary, &replica);
-    // Saved data is kept, even if the primary has lost the end of its log and writes more.
+    // Saved data is preserved even if the primary has lost the end of its log and then accepts new writes.
     primary.node.terminate();
     let copy = primary.node.dir().join("copy");
     copy_all(&log, &copy);
@@ -365,7 +366,7 @@ fn empty_or_stale_primary_does_not_wipe_replica() {
         replica.info("replication", "master_link_trouble").contains("the primary is missing data")
     });
     assert_eq!(replica.connect().cmd("GET precious"), "$2");
-    // An administrator can still force it to follow.
+    // An administrator can still force the replica to follow this primary.
     let port = primary.node.port();
     let mut client = replica.connect();
     client.cmd("REPLICAOF NO ONE");
@@ -388,7 +389,7 @@ fn copy_all(from: &std::path::Path, to: &std::path::Path) {
 }
 
 #[test]
-fn interrupted_full_sync_resumes_with_missing_data() {
+fn interrupted_full_sync_resumes_where_it_left_off() {
     let primary = primary();
     let mut client = primary.connect();
     for number in 0..20_000 {

@@ -152,7 +152,8 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
     ] {
         talk.send(node, &line(words));
         if (node, words) == (0, "CLUSTER SETSLOT # NODE ID1") && talk.said.last().unwrap().contains("OK") {
-            // The old owner keeps redirecting per key until it receives the claim.
+            // The old owner keeps redirecting requests key by key until it receives the new owner's claim to
+            // the slot.
             wait::until("the claim is heard", || {
                 talk.wires[0].call(&["GET", &line("{t}a")]).to_string().contains("MOVED")
             });
@@ -291,7 +292,7 @@ fn request_waits_for_key_that_is_being_migrated() {
     assert_eq!(queueing.call(&["EXEC"]).elements().and_then(|answers| answers[0].as_int()), Some(2));
     target.resume();
 
-    // The other node may have received the key sent while it was paused. If so, it is replaced.
+    // The target may have received the key that was sent while it was paused. If so, the key is overwritten.
     migrating.send(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000", "REPLACE"]);
     let moved = migrating.read();
     assert!(moved.is_ok(), "{moved}");
@@ -354,8 +355,8 @@ fn key_stays_in_flight_until_target_confirms_durability() {
             scope.spawn(|| fake_target(&listener, kept, move || allowed.recv().unwrap()));
             let answer = source.call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]);
             assert!(answer.is_ok(), "{answer}");
-            // Admin commands show the key and its slot as gone. A client that accesses the key waits for the
-            // outcome.
+            // Admin commands report the key and its slot as moved. A client that accesses the key blocks
+            // until the outcome is known.
             assert_eq!(source.call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int(), Some(0));
             let left = source.call(&["CLUSTER", "GETKEYSINSLOT", &slot, "10"]);
             assert_eq!(left.elements().map(<[_]>::len), Some(0), "{left}");

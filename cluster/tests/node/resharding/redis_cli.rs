@@ -105,7 +105,7 @@ impl InterruptedMigration {
 }
 
 /// Repairs the cluster with redis-cli until every slot and its keys are on a single node. This may take
-/// several attempts, because a node may not yet know that a slot has an owner again.
+/// several attempts, because a slot's new owner may not have propagated to every node yet.
 fn fix(cluster: &Cluster, keys: &[String]) {
     let address = cluster.node(0).address();
     wait::until("redis-cli has mended it", || {
@@ -172,7 +172,7 @@ fn redis_cli_assigns_uncovered_slots_to_nodes_with_their_keys() {
     let owner = cluster.owner_of("key:9");
     assert!(cluster.node(owner).wire().call(&["SET", "key:9", "key:9"]).is_ok());
     for node in cluster.nodes() {
-        // One slot has no keys, one has its keys on one node, and one on two.
+        // One slot has no keys, the second has keys on one node, and the third has keys on two nodes.
         assert!(node.wire().call(&["CLUSTER", "DELSLOTS", &free, &held, &slot]).is_ok());
     }
     assert!(!redis_cli(&["check", &cluster.node(0).address()]).0, "slots have no owner");
@@ -182,11 +182,11 @@ fn redis_cli_assigns_uncovered_slots_to_nodes_with_their_keys() {
 
 #[test]
 fn redis_cli_can_add_a_shard_and_rebalance() {
-    // redis-cli moves slots one by one. With an even share, 4,096 slots move.
+    // redis-cli moves slots one by one, and an even distribution would move 4,096 of them.
     const LESS: (&str, i64) = ("0.05", 271);
     let (weight, share) = cases(LESS, ("1", 4_096));
     let mut cluster = Cluster::ours(3, 0);
-    // Each primary gives up its first slots. These keys are in them.
+    // Each primary gives up its lowest-numbered slots, which contain these keys.
     let early = |key: &String| Slot::for_key(key.as_bytes()).index() % 5_461 < 60;
     let keys: Vec<String> = (0..).map(|number| format!("key:{number}")).filter(early).take(100).collect();
     for key in &keys {

@@ -6,7 +6,7 @@ use rustidocs_runtime::testing::{BlockingConnection, wait};
 use crate::clustering::failure_modes::long_timeout_cluster;
 use crate::resharding::manual::{id, tag_below};
 
-/// Returns true if the primary's shard has this many copies in sync.
+/// Returns true if the primary's shard has the given number of in-sync nodes.
 fn in_sync(cluster: &Cluster, node: usize, copies: usize) -> bool {
     let info = cluster.node(node).wire().call(&["INFO", "replication"]);
     info.as_str().is_some_and(|info| info.contains(&format!("in_sync_copies:{copies}\r\n")))
@@ -27,7 +27,7 @@ fn migrating_cluster() -> (Cluster, String, String) {
     (cluster, slot, tag)
 }
 
-/// The same cluster after the key has moved.
+/// Like [`migrating_cluster`], but also migrates the key to the target.
 fn migrated_cluster() -> (Cluster, String) {
     let (cluster, slot, key) = migrating_cluster();
     let port = cluster.node(1).port().to_string();
@@ -35,7 +35,7 @@ fn migrated_cluster() -> (Cluster, String) {
     (cluster, slot)
 }
 
-/// Returns true if node `at` sees `owner` as the slot's owner.
+/// Returns true if node `at` reports that `owner` owns the slot.
 fn owns(cluster: &Cluster, at: usize, owner: &str, slot: &str) -> bool {
     let nodes = cluster.node(at).wire().call(&["CLUSTER", "NODES"]);
     let owns = |line: &str| line.starts_with(owner) && line.split(' ').any(|word| word == slot);
@@ -71,14 +71,16 @@ fn promoted_source_replica_redirects_for_migrated_keys() {
         let answer = node.call(&["SET", &gone, "never was"]);
         assert!(answer.as_error().is_some_and(|error| error.to_string() == asks), "{answer}");
     };
-    // The source's last reply. After this, a client may have written to the other node.
+    // This is the source's last reply before it is killed. From here on, a client may have written the key on
+    // the target.
     is_sent_on(&mut source);
     cluster.node_mut(from).kill();
 
     let mut elected = cluster.node(replica).wire();
     wait::until("its replica takes over", || elected.call(&["SET", &stays, "2"]).is_ok());
     is_sent_on(&mut elected);
-    // The same holds after a restart: first for a promoted node, then for a replica that was notified.
+    // The redirect also survives a restart: the old primary rejoins as a replica, receives the migration
+    // state, and is promoted again.
     cluster.node_mut(from).start();
     wait::until("the old primary follows", || in_sync(&cluster, replica, 2));
     cluster.node_mut(replica).kill();
@@ -100,8 +102,8 @@ fn redirect_waits_until_key_deletion_is_replicated() {
     assert!(asks(source.call(&["GET", &format!("{{{key}}}none")])), "all copies know what there is to know");
     let replica = cluster.node(3).process().expect("it runs");
     replica.pause();
-    // The reply is at ONE, so a failover may resurrect the key, but only if no client has written it on the
-    // other node.
+    // The deletion is acknowledged at level ONE, so a failover may resurrect the key, but only if no client
+    // has written the key on the target.
     assert_eq!(source.call(&["DEL", &key]).as_int(), Some(1), "slot {slot}");
     assert!(asks(source.call(&["RPUSH", &key, "new"])));
     assert!(in_sync(&cluster, 0, 1), "it was not waited for, and could be elected");
@@ -110,12 +112,13 @@ fn redirect_waits_until_key_deletion_is_replicated() {
 
 #[test]
 fn slot_claim_waits_for_electable_replicas_on_both_sides() {
-    // The replicas of the new and old owners.
+    // Test with the new owner's replica paused, then with the old owner's.
     for (primary, replica) in [(1, 4), (0, 3)] {
         let (cluster, slot) = migrated_cluster();
         let mut target = cluster.node(1).wire();
         let to_id = id(&mut target);
-        // All copies know that the keys have moved. The next messages concern the claim.
+        // Once this returns, the key migration has reached all replicas, so later messages are only about the
+        // slot claim.
         let asked = cluster.node(0).wire().call(&["GET", &tag_below(5_000).0]);
         assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
         let paused = cluster.node(replica).process().expect("it runs");
@@ -151,7 +154,7 @@ fn released_slot_stays_released_after_crash_or_failover() {
     let (mut cluster, slot) = migrated_cluster();
     let to_id = id(&mut cluster.node(1).wire());
     let mut source = cluster.node(0).wire();
-    // This command returns once the key has arrived.
+    // This command blocks until the key has reached the target.
     let asked = source.call(&["GET", &tag_below(5_000).0]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
     assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
@@ -159,7 +162,7 @@ fn released_slot_stays_released_after_crash_or_failover() {
         |node: &mut BlockingConnection| node.call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).to_string();
     let refused = stays(&mut source);
     assert!(refused.starts_with(&format!("ERR Slot {slot} was handed over to node {to_id}")), "{refused}");
-    // This command returns once the copies know which key has moved.
+    // This command blocks until the key's migration has been replicated.
     let asked = source.call(&["GET", &format!("{{{}}}none", tag_below(5_000).0)]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
     wait::until("it is in nodes.conf", || {
@@ -176,12 +179,12 @@ fn released_slot_stays_released_after_crash_or_failover() {
 }
 
 #[test]
-fn successor_inherits_pending_slot_claim() {
+fn promoted_replica_inherits_pending_slot_claim() {
     let (mut cluster, slot) = migrated_cluster();
     let mut target = cluster.node(1).wire();
     let to_id = id(&mut target);
     target.send(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]);
-    // Wait until the old owner knows it no longer owns the slot.
+    // Wait until the source reports the target as the slot's owner.
     wait::until("the old owner hears of it", || owns(&cluster, 0, &to_id, &slot));
     cluster.node_mut(1).kill();
     let successor = id(&mut cluster.node(4).wire());

@@ -1,5 +1,5 @@
-//! Streaming slot migration. No client gets an error and no data is lost, whichever node is killed along the
-//! way.
+//! Streaming slot migration. Clients see no errors and no data is lost, no matter which node is killed during
+//! the migration.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read as _};
@@ -28,7 +28,7 @@ fn id(node: &TestNode) -> String {
     String::from_utf8(raw(node).call(&["CLUSTER", "MYID"]).text).unwrap()
 }
 
-/// Hash tags whose slots are in this range.
+/// Returns hash tags that map to slots in the given range.
 fn tags(first: u16, last: u16, count: usize) -> Vec<String> {
     let tags = (0..).map(|number| format!("{{t{number}}}"));
     let of = |tag: &String| Slot::for_key(tag.as_bytes()).number();
@@ -55,8 +55,8 @@ fn migrate_to(from: &TestNode, range: &str, to: &str) {
     assert_eq!(raw(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {range} NODE {to}")), "+OK");
 }
 
-/// A client that follows redirects and increments counters in transactions. Each reply must be the next
-/// number.
+/// A client that follows redirects and increments counters in transactions. It checks that each counter's
+/// values are consecutive.
 struct Counter<'c> {
     cluster: &'c Cluster,
     client: RawClient,
@@ -68,7 +68,8 @@ impl<'c> Counter<'c> {
         Counter { cluster, client: raw(cluster.node(node)), slowest: Duration::ZERO }
     }
 
-    /// Increments a key and grows a list in step. Returns the new number.
+    /// Increments a counter. If `in_transaction` is true, also appends to a list in the same transaction.
+    /// Returns the reply with the new counter value.
     fn increment(&mut self, tag: &str, in_transaction: bool) -> String {
         loop {
             let began = Instant::now();
@@ -117,7 +118,7 @@ fn slots_migrate_under_writes_without_errors_or_loss() {
                 (counted, counter.slowest)
             })
         });
-        // The slots move back and forth, and the writers follow them.
+        // Migrate the slots back and forth while the writers follow the redirects.
         for (from, to) in [(0, 1), (1, 0), (0, 1)] {
             migrate(cluster.node(from), "0 4095", cluster.node(to));
             wait::until("slot migration completed", || state(cluster.node(from)) == "success");
@@ -154,7 +155,7 @@ fn slots_migrate_under_writes_without_errors_or_loss() {
 }
 
 #[test]
-fn every_type_migrates_intact_with_its_expiry() {
+fn all_data_types_migrate_intact_with_their_expiry() {
     let cluster = Cluster::ours(2, 0);
     let (from, to) = (cluster.node(0), cluster.node(1));
     let mut client = raw(from);
@@ -231,8 +232,8 @@ fn canceled_migration_has_no_effect() {
     assert_eq!(raw(to).cmd(&format!("GET {tag}")), "$here");
 }
 
-/// Proxies one connection to a node. Everything from the node gets through, but only `bytes` bytes reach it.
-/// Dropping the returned sender closes the connection.
+/// Proxies one connection to a node. All of the node's output is forwarded, but only the first `bytes` bytes
+/// of its input. Dropping the returned sender closes the connection.
 fn limiting_proxy(node: &TestNode, bytes: u64) -> (u16, mpsc::Sender<()>) {
     let listener = TcpListener::bind(("127.0.0.1", 0)).unwrap();
     let (port, to) = (listener.local_addr().unwrap().port(), node.port());
@@ -255,7 +256,7 @@ fn migration_reports_progress_and_can_be_canceled_midway() {
     const KEYS: usize = 400;
     let cluster = Cluster::ours(2, 0);
     let (from, to) = (cluster.node(0), cluster.node(1));
-    // More than the socket buffers can hold.
+    // Write more data than the socket buffers can hold.
     let (tags, value) = (tags(0, 1_000, KEYS), "x".repeat(64 * 1024));
     let mut client = raw(from);
     for tag in &tags {
@@ -292,7 +293,7 @@ fn migration_reports_progress_and_can_be_canceled_midway() {
 }
 
 #[test]
-fn invalid_migration_is_rejected_without_effect() {
+fn invalid_migration_is_rejected_without_side_effects() {
     let cluster = Cluster::ours(2, 1);
     let ids: Vec<String> = cluster.nodes().iter().map(id).collect();
     let before = raw(cluster.node(0)).cmd("CLUSTER SLOTS");
@@ -317,7 +318,8 @@ fn invalid_migration_is_rejected_without_effect() {
     assert_eq!(refused("SLOTSRANGE 0 5 NODE ID1 SLOTSRANGE 7"), "-ERR syntax error");
     let replica = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 5 NODE {}", ids[1]);
     assert_eq!(raw(cluster.node(2)).cmd(&replica), "-ERR You can use SETSLOT only with masters.");
-    // The offers come from unknown nodes, name slots that the node does not own, or have an unknown version.
+    // These migration requests come from an unknown node, include slots that the source does not own, or use
+    // an unsupported version.
     let offer = |line: &str| raw(cluster.node(1)).cmd(&format!("SLOTSYNC {line}"));
     let name = "1".repeat(40);
     assert_eq!(offer(&format!("9 {name} {} 0-5", ids[0])), "-ERR this node only supports SLOTSYNC version 1");
@@ -464,13 +466,13 @@ fn next_run_resumes_interrupted_rebalance() {
     assert_eq!(slots, [5_461, 5_461, 5_462]);
 }
 
-/// A test-controlled source. It impersonates a real node and sends data on demand.
+/// A fake migration source that impersonates a real node and sends data when the test tells it to.
 struct FakeSource {
     wire: RawClient,
 }
 
 impl FakeSource {
-    /// Offers the first node's slots 0 to 100 to the second.
+    /// Starts migrating slots 0 to 100 from the first node to the second.
     fn new(cluster: &Cluster) -> FakeSource {
         let mut wire = raw(cluster.node(1));
         let (name, source) = ("7".repeat(40), id(cluster.node(0)));
@@ -533,8 +535,8 @@ fn target_does_not_expire_keys_during_import() {
     let due = unix_ms() + 30;
     keys.iter().for_each(|key| source.send_key(key, due));
     assert_eq!(source.request_confirmation(), ACK);
-    // This node's own key expires later. Once it is gone, the node has also checked the two imported keys and
-    // kept them.
+    // The target's own key expires after the two imported keys. Once it is gone, the target must also have
+    // checked the imported keys and kept them.
     let mut client = raw(cluster.node(1));
     let own = &tags(9_000, 9_999, 1)[0];
     assert_eq!(client.cmd(&format!("SET {own} x PX 200")), "+OK");

@@ -1,4 +1,4 @@
-//! A node's full dataset, for comparisons.
+//! Reads a node's full dataset so that tests can compare nodes.
 
 use std::collections::BTreeMap;
 

@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Sets the threads' stop flag on drop, including during a panic.
 ///
-/// It must live inside the `thread::scope` closure. A scope joins its threads before propagating a panic, so
-/// without this a failing test would hang until it times out.
+/// The guard must be created inside the `thread::scope` closure. A scope joins its threads before propagating
+/// a panic, so otherwise a failing test would hang until it times out.
 pub(crate) struct StopGuard<'s>(pub(crate) &'s AtomicBool);
 
 impl Drop for StopGuard<'_> {

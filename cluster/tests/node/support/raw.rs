@@ -17,9 +17,9 @@ const TOGETHER: usize = 200;
 /// A reply, exactly as received.
 #[derive(Clone, PartialEq)]
 pub(crate) struct RawFrame {
-    /// Its first byte: `+ - : $ * _ , # % ~ = ( >`.
+    /// The RESP type byte: `+ - : $ * _ , # % ~ = ( >`.
     pub(crate) kind: char,
-    /// Its text; empty for aggregates, `null` for RESP2 nulls.
+    /// The payload. Empty for aggregates, and `null` for RESP2 nulls.
     pub(crate) text: Vec<u8>,
     /// The items of an aggregate. In a map, keys and values alternate.
     pub(crate) items: Vec<RawFrame>,
@@ -82,7 +82,7 @@ impl RawClient {
         self.stream.get_mut().write_all(bytes).is_ok()
     }
 
-    /// Reads this many bytes.
+    /// Reads the given number of bytes.
     pub(crate) fn read_bytes(&mut self, count: usize) -> Vec<u8> {
         let mut bytes = vec![0; count];
         self.stream.read_exact(&mut bytes).expect("bytes in time");

@@ -66,7 +66,7 @@ pub(crate) fn has_expiring_fields(client: &mut RawClient) -> bool {
 pub(crate) fn describe_keys(client: &mut RawClient) -> BTreeMap<String, String> {
     let (mut all, has_expiring_fields) = (BTreeMap::new(), has_expiring_fields(client));
     for database in DATABASES {
-        // A cluster has only the first one.
+        // Cluster mode supports only the first database.
         if client.call(&["SELECT", database]).kind == '-' {
             continue;
         }

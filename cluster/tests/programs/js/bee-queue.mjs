@@ -1,4 +1,4 @@
-// bee-queue: a job with a result, a retry and a delay.
+// Tests bee-queue with job results, retries and delays.
 
 import assert from 'node:assert/strict'
 import Queue from 'bee-queue'

@@ -1,5 +1,5 @@
-// BullMQ while its primary is killed. `tests/node/programs/failover.rs` injects the faults and documents the
-// rules.
+// Runs BullMQ while the primary node is killed. `tests/node/programs/failover.rs` injects the faults and
+// documents the expected behavior.
 
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,7 +17,7 @@ const work = async ({ data }) => {
   done.add(data.number)
   runs++
 }
-// The defaults would hand an interrupted job to the next worker only after a minute.
+// With the default settings, an interrupted job would not be reassigned to another worker for a minute.
 const options = { connection, concurrency: 4, lockDuration: 10_000, stalledInterval: 2_000 }
 new Worker('{b}', work, options).on('error', ignore)
 

@@ -1,4 +1,4 @@
-// BullMQ: a parent that waits for children in another queue, and a job scheduler.
+// Tests BullMQ with a job scheduler and with a parent job that waits for child jobs in another queue.
 
 import assert from 'node:assert/strict'
 import { FlowProducer, Queue, Worker } from 'bullmq'

@@ -1,10 +1,11 @@
-// BullMQ: priorities, a delay, a retry, a failure, a duplicate, progress and events.
+// Tests BullMQ priorities, delays, retries, failures, duplicate jobs, progress and events.
 
 import assert from 'node:assert/strict'
 import { Queue, QueueEvents, Worker } from 'bullmq'
 import { fail, finish, ioredis, isCluster, until } from './common.mjs'
 
-// In a cluster, a queue's keys must share a slot. On a standalone node they span many.
+// In a cluster, all of a queue's keys must be in the same slot. On a standalone node, they can span multiple
+// slots.
 const name = isCluster ? '{mail}' : 'mail'
 const connection = await ioredis({ maxRetriesPerRequest: null })
 const queue = new Queue(name, { connection }).on('error', fail)

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { finish, host, ioredis, isCluster, port, until } from './common.mjs'
 
-// The slot of `{b}` is in the first third, which the node at `port` owns.
+// `{b}` hashes to the first third of the slot range, which belongs to the node at `port`.
 const client = await ioredis()
 await client.rpush('{b}jobs', 1, 2, 3)
 await client.set('{b}session', 'x', 'EX', 600)

@@ -16,7 +16,7 @@ app = Celery("celery_failover", broker=[URL, f"redis://{HOST}:{VARIANT}"])
 app.conf.task_acks_late = True
 app.conf.broker_transport_options = {
     "global_keyprefix": "{b}",
-    # The defaults would hand an interrupted job to the next worker only after an hour.
+    # With the default settings, an interrupted job would not be reassigned to another worker for an hour.
     "visibility_timeout": 10,
     "unacked_restore_interval": 2,
     "unacked_restore_throttle": 1,
@@ -53,7 +53,7 @@ if __name__ == "__main__":
     numbers, accepted = itertools.count(), set()
     producers = [threading.Thread(target=produce, args=(numbers, accepted), daemon=True) for _ in range(4)]
     worker = "celery -A celery_failover worker --concurrency 1 --without-mingle --without-gossip"
-    # A worker can exit with its own error when its node goes down.
+    # A worker may exit with an error when the node it is connected to goes down.
     with running(worker, restarts=True):
         job.delay(-1, "")
         until("the worker is ready", DONE.read_text)

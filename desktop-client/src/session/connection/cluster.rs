@@ -23,7 +23,7 @@ use super::control::hold_until_deleted;
 use super::{CONNECTION_QUEUE_MAX, ConnectionError, DocumentConnection};
 use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_DEADLINE};
 use crate::session::notice::to_sentence;
-use crate::session::room::{FromServer, ToServer};
+use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
 
 /// Maximum number of edits being published concurrently. Later ones wait in the connection's queue.
 const PUBLISHING_MAX: usize = 256;
@@ -34,7 +34,7 @@ const EVENTS_MAX: usize = 256;
 type PublishFuture = Pin<Box<dyn Future<Output = Result<u64, ClientError>> + Send>>;
 type SaveFuture = Pin<Box<dyn Future<Output = u64> + Send>>;
 
-/// Connects a document through the cluster at `url`.
+/// Opens a document connection to the cluster at `url`.
 ///
 /// # Errors
 ///
@@ -71,7 +71,7 @@ pub async fn connect(
             biased;
             why = connection.run(content, subscription, from_room) => why,
             () = hold_until_deleted(&client, &document) => {
-                let _ = connection.forward(FromServer::Deleted).await;
+                let _ = connection.forward(RoomInboundMessage::Deleted).await;
                 "the document was deleted"
             }
         };
@@ -95,7 +95,7 @@ pub(in crate::session) fn config(url: &str) -> Result<ClientConfig, ConnectionEr
 struct ClusterLink {
     document_client: DocumentClient,
     kind: DocumentKind,
-    to_room: mpsc::Sender<FromServer>,
+    to_room: mpsc::Sender<RoomInboundMessage>,
     publishing: FuturesOrdered<PublishFuture>,
     /// Sequence number of the last edit in the log.
     published: u64,
@@ -112,7 +112,7 @@ impl ClusterLink {
         &mut self,
         content: CatchUp,
         mut channel: Subscription,
-        mut from_room: mpsc::Receiver<ToServer>,
+        mut from_room: mpsc::Receiver<RoomOutboundMessage>,
     ) -> &'static str {
         if let Err(why) = self.start_sync(content).await {
             return why;
@@ -140,7 +140,7 @@ impl ClusterLink {
                 number = wait_for_save(&mut self.saving) => {
                     self.saving = None;
                     self.saved = number;
-                    self.forward(FromServer::Saved(number)).await
+                    self.forward(RoomInboundMessage::Saved(number)).await
                 }
                 events = channel.batch(EVENTS_MAX) => self.handle_events(events, &mut channel).await,
                 message = from_room.recv(), if self.publishing.len() < PUBLISHING_MAX => match message {
@@ -154,10 +154,11 @@ impl ClusterLink {
         }
     }
 
-    /// Passes the state and log to the room, and requests everything the cluster lacks.
+    /// Passes the stored state and update log to the room, and asks the room for any updates that are missing
+    /// from the cluster.
     async fn start_sync(&mut self, content: CatchUp) -> Result<(), &'static str> {
         let known = self.deliver_content(content).await?;
-        self.forward(FromServer::Asked(known)).await?;
+        self.forward(RoomInboundMessage::Asked(known)).await?;
         if self.document_client.publish_message(&Message::QueryAwareness).await.is_err() {
             return Err("failed to publish to the cluster");
         }
@@ -176,22 +177,22 @@ impl ClusterLink {
         match document.snapshot() {
             Ok(snapshot) => {
                 for piece in split_into_messages(snapshot.into()) {
-                    self.forward(FromServer::Update(piece)).await?;
+                    self.forward(RoomInboundMessage::Update(piece)).await?;
                 }
             }
-            // A remote update corrupted the document. The room rejects such updates itself.
+            // A remote update corrupted the document. The room does its own check and rejects the update.
             Err(_) => {
                 if let Some(state) = state {
-                    self.forward(FromServer::Update(state.update)).await?;
+                    self.forward(RoomInboundMessage::Update(state.update)).await?;
                 }
             }
         }
         let waiting: Vec<Bytes> = document.pending_updates().map(Bytes::copy_from_slice).collect();
         for update in waiting {
-            self.forward(FromServer::Update(update)).await?;
+            self.forward(RoomInboundMessage::Update(update)).await?;
         }
         let known = document.state_vector();
-        self.forward(FromServer::Synced).await?;
+        self.forward(RoomInboundMessage::Synced).await?;
         Ok(known)
     }
 
@@ -245,11 +246,11 @@ impl ClusterLink {
                     self.echoes.pop_front();
                     return Ok(());
                 }
-                FromServer::Update(owned(update))
+                RoomInboundMessage::Update(owned(update))
             }
-            Ok(Message::Awareness(update)) => FromServer::Presence(owned(update)),
-            Ok(Message::QueryAwareness) => FromServer::PresenceAsked,
-            // A service has saved a state with edits that are not in the log.
+            Ok(Message::Awareness(update)) => RoomInboundMessage::Presence(owned(update)),
+            Ok(Message::QueryAwareness) => RoomInboundMessage::PresenceAsked,
+            // A document service has saved a document state containing edits that are not in the log.
             Ok(Message::SyncStep1(_)) => return self.reload().await,
             // Ignore other messages on the channel and stay subscribed.
             Ok(_) | Err(_) => return Ok(()),
@@ -257,22 +258,24 @@ impl ClusterLink {
         self.forward(message).await
     }
 
-    async fn handle(&mut self, message: ToServer) -> Result<(), &'static str> {
+    async fn handle(&mut self, message: RoomOutboundMessage) -> Result<(), &'static str> {
         match message {
-            ToServer::Ask(_) => self.reload().await,
-            ToServer::Update { number, update } => {
+            RoomOutboundMessage::Ask(_) => self.reload().await,
+            RoomOutboundMessage::Update { number, update } => {
                 self.publish(number, update);
                 Ok(())
             }
-            ToServer::Answer(update) => {
+            RoomOutboundMessage::Answer(update) => {
                 let number = self.published;
                 split_into_messages(update).for_each(|piece| self.publish(number, piece));
                 Ok(())
             }
-            ToServer::Presence(update) => match self.document_client.publish_awareness(&update).await {
-                Ok(()) => Ok(()),
-                Err(_) => Err("failed to publish to the cluster"),
-            },
+            RoomOutboundMessage::Presence(update) => {
+                match self.document_client.publish_awareness(&update).await {
+                    Ok(()) => Ok(()),
+                    Err(_) => Err("failed to publish to the cluster"),
+                }
+            }
         }
     }
 
@@ -288,7 +291,7 @@ impl ClusterLink {
         }));
     }
 
-    async fn forward(&mut self, message: FromServer) -> Result<(), &'static str> {
+    async fn forward(&mut self, message: RoomInboundMessage) -> Result<(), &'static str> {
         self.to_room.send(message).await.map_err(|_| "the document was closed")
     }
 }

@@ -44,7 +44,7 @@ pub(super) async fn hold_until_deleted(client: &Client, document: &DocumentId) {
     }
 }
 
-/// The next event. Without a subscription this waits forever.
+/// Waits for the next event. Never returns if there is no subscription.
 async fn next(control: &mut Option<Subscription>) -> Option<SubscriptionEvent> {
     match control {
         Some(control) => control.next().await,
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn ignores_everything_but_deletion_of_this_document() {
+    fn only_deletion_messages_for_this_document_are_handled() {
         let [plan, other]: [DocumentId; 2] = ["Ana's\"plan\"", "other"].map(|id| id.parse().unwrap());
         assert!(is_deletion_of(deletion_message(&plan).as_bytes(), &plan));
         assert!(!is_deletion_of(deletion_message(&other).as_bytes(), &plan));

@@ -14,7 +14,7 @@ use shared::names::DocumentId;
 use tokio::sync::mpsc;
 
 use super::limits::LINK_CLOSE_DEADLINE;
-use super::room::{FromServer, ToServer};
+use super::room::{RoomInboundMessage, RoomOutboundMessage};
 use super::server::ServerAddress;
 
 pub mod cluster;
@@ -28,9 +28,9 @@ pub(super) const CONNECTION_QUEUE_MAX: usize = 256;
 #[derive(Debug)]
 pub struct DocumentConnection {
     /// Messages to the connection.
-    pub to_server: mpsc::Sender<ToServer>,
+    pub to_server: mpsc::Sender<RoomOutboundMessage>,
     /// Messages from the connection. The channel closes when the connection is lost.
-    pub from_server: mpsc::Receiver<FromServer>,
+    pub from_server: mpsc::Receiver<RoomInboundMessage>,
     /// The user's access to the document at connect time.
     pub access: Access,
     task: JoinHandle<()>,
@@ -63,7 +63,7 @@ impl DocumentConnection {
     }
 }
 
-/// Connects a document.
+/// Opens a connection for a document.
 ///
 /// # Errors
 ///

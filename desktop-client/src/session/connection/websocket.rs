@@ -28,14 +28,14 @@ use crate::i18n::tr;
 use crate::session::connect::{self, ConnectError};
 use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
 use crate::session::notice::to_sentence;
-use crate::session::room::{FromServer, ToServer};
+use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
 use crate::session::server::Token;
 use crate::session::url::path_segment;
 
 /// The service's close code for a deleted document.
 const CLOSED_AS_DELETED: u16 = 4410;
 
-/// The service's close codes for a user without access, including access that was just lost.
+/// The close codes that the service sends when a user has no access or has just lost it.
 const CLOSED_WITHOUT_RIGHT: [u16; 2] = [4401, 4403];
 
 /// Returns true if the close code means the server rejected a message, so reconnecting will not help: a
@@ -46,7 +46,8 @@ fn is_rejection(code: u16) -> bool {
 
 type Socket = WebSocketStream<TcpStream>;
 
-/// Connects a document through the service at `host:port`, which a proxy may serve under `prefix`.
+/// Opens a document connection to the service at `host:port`. `prefix` is the path prefix if the service is
+/// behind a proxy.
 ///
 /// # Errors
 ///
@@ -64,7 +65,7 @@ pub async fn connect(
     let path = format!("/ws/{}?saved=1&access=1&pulse=1", path_segment(document.as_str()));
     let attempt = timeout(CONNECT_DEADLINE, handshake(authority, prefix, encryption, token, &path)).await;
     let mut socket = attempt.map_err(silent)??;
-    // The service first sends the user's access level, or closes if they have none.
+    // The service first sends the user's access level, or closes the connection if the user has no access.
     let first = timeout(CONNECT_DEADLINE, socket.next()).await.map_err(silent)?;
     let first =
         first.and_then(Result::ok).ok_or(ConnectionError::Unreachable("the connection was closed".into()))?;
@@ -171,8 +172,8 @@ impl SentEdits {
         self.numbers.push_back(number);
     }
 
-    /// Records that the service has saved a total of `count` edits from this connection. Returns the last
-    /// one's number if it has advanced.
+    /// Records that the service has saved a total of `count` edits from this connection. Returns the sequence
+    /// number of the last saved edit if that number increased.
     fn mark_saved(&mut self, count: u64) -> Option<u64> {
         let mut last = None;
         while self.saved < count {
@@ -185,7 +186,7 @@ impl SentEdits {
 
 /// The read half of a connection.
 struct Reader<'a> {
-    to_room: mpsc::Sender<FromServer>,
+    to_room: mpsc::Sender<RoomInboundMessage>,
     sent: &'a Mutex<SentEdits>,
     parts: MessageAssembler,
 }
@@ -219,11 +220,11 @@ impl Reader<'_> {
                 let code = u16::from(code);
                 tracing::info!(code, %reason, "connection closed by the server");
                 if code == CLOSED_AS_DELETED {
-                    self.forward(FromServer::Deleted).await;
+                    self.forward(RoomInboundMessage::Deleted).await;
                 } else if CLOSED_WITHOUT_RIGHT.contains(&code) {
-                    self.forward(FromServer::Barred(reason.as_str().to_owned())).await;
+                    self.forward(RoomInboundMessage::Barred(reason.as_str().to_owned())).await;
                 } else if is_rejection(code) {
-                    self.forward(FromServer::Refused(reason.as_str().to_owned())).await;
+                    self.forward(RoomInboundMessage::Refused(reason.as_str().to_owned())).await;
                 }
                 return Err("the server closed the connection");
             }
@@ -232,26 +233,26 @@ impl Reader<'_> {
         let owned = |part: &[u8]| bytes.slice_ref(part);
         let message = match Message::decode(&bytes) {
             Ok(Message::SyncStep1(known)) => match StateVector::decode(known) {
-                Ok(known) => FromServer::Asked(known),
+                Ok(known) => RoomInboundMessage::Asked(known),
                 Err(_) => return Err("the server sent a malformed message"),
             },
             Ok(Message::SyncStep2(update)) => {
-                self.forward(FromServer::Update(owned(update))).await;
-                FromServer::Synced
+                self.forward(RoomInboundMessage::Update(owned(update))).await;
+                RoomInboundMessage::Synced
             }
-            Ok(Message::Update(update)) => FromServer::Update(owned(update)),
-            Ok(Message::Awareness(update)) => FromServer::Presence(owned(update)),
-            Ok(Message::QueryAwareness) => FromServer::PresenceAsked,
+            Ok(Message::Update(update)) => RoomInboundMessage::Update(owned(update)),
+            Ok(Message::Awareness(update)) => RoomInboundMessage::Presence(owned(update)),
+            Ok(Message::QueryAwareness) => RoomInboundMessage::PresenceAsked,
             Ok(Message::PermissionDenied(why)) => {
                 tracing::warn!(why, "the server rejected a message");
                 return Ok(());
             }
             Ok(Message::Saved { edits, .. }) => {
                 let Some(number) = self.sent.lock().mark_saved(edits) else { return Ok(()) };
-                FromServer::Saved(number)
+                RoomInboundMessage::Saved(number)
             }
             Ok(Message::Access(json)) => match Access::from_json(json) {
-                Some(access) => FromServer::Access(access),
+                Some(access) => RoomInboundMessage::Access(access),
                 None => return Err("the server sent a malformed message"),
             },
             // Only relevant to HocuspocusProvider clients.
@@ -262,9 +263,9 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// A closed document accepts no messages. The writer still sends its remaining ones, then closes the
-    /// connection.
-    async fn forward(&mut self, message: FromServer) {
+    /// Forwards a message to the room, or drops it if the document is closed. In that case, the writer still
+    /// flushes its queue before closing the connection.
+    async fn forward(&mut self, message: RoomInboundMessage) {
         let _ = self.to_room.send(message).await;
     }
 }
@@ -272,18 +273,18 @@ impl Reader<'_> {
 /// Sends the room's messages until the connection is lost, and returns the reason.
 async fn write(
     mut sink: SplitSink<Socket, Frame>,
-    mut from_room: mpsc::Receiver<ToServer>,
+    mut from_room: mpsc::Receiver<RoomOutboundMessage>,
     sent: &Mutex<SentEdits>,
 ) -> &'static str {
     while let Some(message) = from_room.recv().await {
         let message = match &message {
-            ToServer::Ask(known) => Message::SyncStep1(&known.encode()).encode(),
-            ToServer::Update { number, update } => {
+            RoomOutboundMessage::Ask(known) => Message::SyncStep1(&known.encode()).encode(),
+            RoomOutboundMessage::Update { number, update } => {
                 sent.lock().push(*number);
                 Message::Update(update).encode()
             }
-            ToServer::Answer(update) => Message::SyncStep2(update).encode(),
-            ToServer::Presence(update) => Message::Awareness(update).encode(),
+            RoomOutboundMessage::Answer(update) => Message::SyncStep2(update).encode(),
+            RoomOutboundMessage::Presence(update) => Message::Awareness(update).encode(),
         };
         match timeout(SEND_DEADLINE, sink.send(Frame::Binary(message.into()))).await {
             Ok(Ok(())) => {}
@@ -334,11 +335,11 @@ mod tests {
                 socket.close(Some(frame)).await.unwrap();
             });
             let received = runtime.block_on(async { connection.unwrap().from_server.recv().await });
-            assert_eq!(received, Some(FromServer::Refused(reason.into())), "{code}");
+            assert_eq!(received, Some(RoomInboundMessage::Refused(reason.into())), "{code}");
         }
     }
 
-    /// A service's first message.
+    /// The first message that the service sends on a new connection.
     fn greeting(role: AccessRole) -> Frame {
         let access = Access { role, ..Access::without_auth() };
         Frame::Binary(Message::Access(&access.to_json()).encode().into())
@@ -364,12 +365,12 @@ mod tests {
         let mut connection = connection.unwrap();
         assert_eq!(connection.access.role, AccessRole::Read);
         let mut received = || runtime.block_on(connection.from_server.recv());
-        assert!(matches!(received(), Some(FromServer::Access(_))));
-        assert_eq!(received(), Some(FromServer::Barred("this link was revoked".into())));
+        assert!(matches!(received(), Some(RoomInboundMessage::Access(_))));
+        assert_eq!(received(), Some(RoomInboundMessage::Barred("this link was revoked".into())));
     }
 
     #[test]
-    fn trusts_tls_service_signed_by_a_trusted_ca() {
+    fn accepts_tls_certificate_signed_by_trusted_ca() {
         let folder = TestDir::new("wss");
         let certificates = Certificates::new(folder.path(), "ours");
         let [certificate, key] = certificates.issue("service").map(PathBuf::from);

@@ -24,7 +24,7 @@ pub struct ClusterDirectory {
 }
 
 impl ClusterDirectory {
-    /// Creates a directory for this cluster.
+    /// Creates a document list client for the given cluster.
     pub fn new(url: String) -> ClusterDirectory {
         ClusterDirectory { url, client: OnceCell::new() }
     }
@@ -85,8 +85,8 @@ impl ClusterDirectory {
                 MetaLookup::Nothing | MetaLookup::Deleted => DEFAULT_WORKSPACE.to_owned(),
             };
             catalog.delete(id, &workspace).await?;
-            // This message closes the document in document services and in other apps connected to the
-            // cluster.
+            // This message tells document services and other apps connected to the cluster to close the
+            // document.
             let publish = Command::new("PUBLISH").arg(CONTROL_CHANNEL).arg(deletion_message(id));
             if let Err(error) = self.client().await?.call(publish).await {
                 tracing::warn!(%error, "failed to broadcast the deletion");

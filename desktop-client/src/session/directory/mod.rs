@@ -24,33 +24,33 @@ pub mod service;
 /// An entry in the document list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DocumentEntry {
-    /// Its id.
+    /// The document id.
     pub id: DocumentId,
     /// Text document or spreadsheet.
     pub kind: DocumentKind,
-    /// Its title, or its id if it has none.
+    /// The document title, or the id if the document is untitled.
     pub title: String,
     /// Additional metadata from the service.
     pub facts: DocumentDetails,
 }
 
-/// A document's metadata for one user. A cluster without a service provides only the time.
+/// Per-user document metadata. Without a document service, only the modification time is available.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DocumentDetails {
     /// Last modification time, in Unix milliseconds.
     pub modified: u64,
-    /// The user's role in it.
+    /// The user's role for this document.
     pub role: Option<AccessRole>,
-    /// Its folder, or empty.
+    /// The folder that contains the document. Empty if there is none.
     pub folder: String,
-    /// The name of the last editor, or empty.
+    /// The name of the user who last edited the document. May be empty.
     pub changed_by: String,
-    /// True if the user has starred it.
+    /// True if the user has starred the document.
     pub starred: bool,
-    /// An excerpt around a search match.
+    /// A snippet of the text around a search match.
     pub excerpt: Option<String>,
-    /// True if the cluster cannot read it.
+    /// True if the document cannot be read from the cluster.
     pub damaged: bool,
 }
 
@@ -60,9 +60,9 @@ pub struct ListFilter {
     /// Words to find in the title or content. A cluster without a service supports only this filter, and only
     /// on titles.
     pub search: String,
-    /// The view.
+    /// The list view to show.
     pub view: DocumentListView,
-    /// The folder.
+    /// The folder to list.
     pub folder: Option<String>,
 }
 
@@ -71,7 +71,7 @@ pub struct ListFilter {
 pub struct Listing {
     /// The documents, most recently modified first. Older ones may be reachable only through search.
     pub entries: Vec<DocumentEntry>,
-    /// The user's role in them.
+    /// The user's role for the listed documents.
     pub role: AccessRole,
     /// True if the user can create documents.
     pub may_create: bool,
@@ -82,11 +82,11 @@ pub struct Listing {
 pub enum DirectoryRequest {
     /// Creates a document. An existing document with this id is left unchanged.
     Create {
-        /// Its id. Defaults to a random one.
+        /// The document id. A random id is generated if omitted.
         id: Option<DocumentId>,
         /// Text document or spreadsheet.
         kind: DocumentKind,
-        /// Its title.
+        /// The document title.
         title: String,
     },
     /// Renames a document.
@@ -112,17 +112,17 @@ pub enum DirectoryError {
     Barred(String),
 }
 
-/// Access to the document list.
+/// A client for the document list.
 #[derive(Debug)]
 pub enum Directory {
     /// Through a document service.
     Service(service::ServiceDirectory),
-    /// Directly through the cluster's keys.
+    /// Accesses the keys in the cluster directly.
     Cluster(cluster::ClusterDirectory),
 }
 
 impl Directory {
-    /// Creates a directory for this server.
+    /// Creates a document list client for the given server.
     pub fn new(server: &ServerAddress) -> Directory {
         match server {
             ServerAddress::Service { authority, prefix, encryption, token } => {
@@ -171,8 +171,8 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// The document is in the trash, where reusing its id would prevent restoring it. See also
-    /// [`Directory::create`].
+    /// Fails if the document is in the trash, because reusing its id would make it impossible to restore. See
+    /// also [`Directory::create`].
     pub async fn find_or_create(
         &self,
         id: &DocumentId,
@@ -246,7 +246,7 @@ impl Directory {
     }
 }
 
-/// A document as JSON. Fields from other versions are ignored.
+/// A document's metadata as JSON. Fields added by other versions are ignored.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Meta {
     id: String,

@@ -29,7 +29,8 @@ use crate::session::url::path_segment;
 
 const DOCUMENTS: &str = "/documents";
 
-/// The list at `host:port`. Each request has its own connection, as there is only one every few seconds.
+/// A client for the document list at `host:port`. Each request opens a new connection, since requests are
+/// several seconds apart.
 #[derive(Debug)]
 pub struct ServiceDirectory {
     authority: String,
@@ -50,7 +51,8 @@ struct ListResponse {
 }
 
 impl ServiceDirectory {
-    /// Creates a directory for this service, which a proxy may serve under `prefix`.
+    /// Creates a document list client for the given service. `prefix` is the path prefix if the service is
+    /// behind a proxy.
     pub fn new(
         authority: String,
         prefix: String,
@@ -160,8 +162,8 @@ impl ServiceDirectory {
         Ok((status, serde_json::from_slice(&bytes).unwrap_or_default()))
     }
 
-    /// Waits at most `deadline` for the response to start. After that there is no limit as long as data keeps
-    /// arriving.
+    /// Sends a request and reads the response. `deadline` is the timeout for the start of the response. After
+    /// that, there is no time limit as long as data keeps arriving.
     async fn transfer(
         &self,
         method: Method,
@@ -269,8 +271,8 @@ mod tests {
 
     use super::*;
 
-    /// Creates a spreadsheet on a service that responds with 409, then with `status` and `info`. Returns the
-    /// kind that the directory found.
+    /// Tries to create a spreadsheet on a mock service that responds first with 409, then with `status` and
+    /// `info`. Returns the resulting document kind.
     fn create_with_conflict(status: &str, info: &str) -> Result<DocumentKind, DirectoryError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {

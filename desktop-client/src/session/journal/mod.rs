@@ -104,7 +104,8 @@ impl Journal {
         Ok(())
     }
 
-    /// A handle for an fsync on another thread. `None` if nothing was written since the last call.
+    /// Returns a file handle so that another thread can call fsync, or `None` if nothing was written since
+    /// the last call.
     ///
     /// # Errors
     ///
@@ -137,7 +138,7 @@ impl Journal {
 
     fn write(&mut self, buffer: &[u8]) -> io::Result<()> {
         if let Err(error) = self.file.write_all(buffer) {
-            // A partially written record would hide all later ones from the reader.
+            // A partially written record would make all later records unreadable.
             let _ = self.file.set_len(self.bytes);
             let _ = self.file.seek(SeekFrom::End(0));
             return Err(error);
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn invariants_hold_pending_edits_and_shrinks_once_saved() {
+    fn journal_holds_pending_edits_and_shrinks_once_they_are_saved() {
         let folder = TempDir::new();
         let path = folder.path().join("a.journal");
         let mut journal = Journal::create(&path, header()).unwrap();

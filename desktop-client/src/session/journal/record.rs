@@ -5,7 +5,7 @@
 //!
 //! - [`HEADER`]: [`Header`] as JSON. Only used for a file's first record.
 //! - [`EDIT`]: `first: u64 LE`, `last: u64 LE`, one Yjs v1 update.
-//! - [`SAVED`]: `last: u64 LE`. The edits up to this number are *saved*.
+//! - [`SAVED`]: `last: u64 LE`. Marks all edits up to this sequence number as *saved*.
 //!
 //! Reading stops at the first record that is torn or fails its checksum. The file is append-only, so a crash
 //! can only corrupt its tail.
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn bit_flip_ends_reading_and_never_fabricates_edits() {
+    fn reading_stops_at_bit_flip_and_returns_no_corrupt_edits() {
         let mut bytes = Vec::new();
         write_header(&header(), &mut bytes).unwrap();
         let edits: Vec<LocalEdit> = (1..=3).map(|n| edit(n, b"update")).collect();

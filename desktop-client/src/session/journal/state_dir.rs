@@ -30,7 +30,7 @@ pub struct StateDir {
     server: String,
 }
 
-/// A journal left by a window that has exited. Holds its lock.
+/// A journal left behind by a window that has exited. This struct holds the file lock.
 #[derive(Debug)]
 pub struct OrphanedJournal {
     path: PathBuf,
@@ -128,7 +128,8 @@ impl StateDir {
         fs::metadata(self.copy_path(document, kind)).is_ok()
     }
 
-    /// The file storing a document's modification time as of its last background download.
+    /// Returns the path of the file that records a document's modification time at its last background
+    /// download.
     pub(in crate::session) fn downloaded_path(&self, document: &DocumentId) -> PathBuf {
         self.document_dir(document).join("downloaded")
     }
@@ -170,13 +171,14 @@ impl StateDir {
         for document in fs::read_dir(&self.root).into_iter().flatten().flatten() {
             let _ = fs::remove_file(document.path().join(THREADS));
             for kind in [DocumentKind::Text, DocumentKind::Sheet] {
-                // Usually only one kind of copy exists.
+                // Usually a local copy exists for only one document kind.
                 let _ = fs::remove_file(document.path().join(format!("{}.{COPY}", kind.as_str())));
             }
         }
     }
 
-    /// The root directory. Names containing a dot are safe to use, since no document gets one.
+    /// The root directory. File names that contain a dot are safe to use here, because document directory
+    /// names never contain one.
     pub(in crate::session) fn root(&self) -> &Path {
         &self.root
     }
@@ -227,7 +229,8 @@ fn orphans_in(folder: &Path) -> io::Result<Vec<OrphanedJournal>> {
 fn open_orphan(path: PathBuf) -> Option<OrphanedJournal> {
     let file = File::open(&path).ok()?;
     file.try_lock().ok()?;
-    // Its window may have replaced or removed the file between our open and our lock.
+    // The window that owned the journal may have replaced or removed the file after we opened it but before
+    // we locked it.
     let (locked, named) = (file.metadata().ok()?, fs::metadata(&path).ok()?);
     if locked.ino() != named.ino() {
         return None;

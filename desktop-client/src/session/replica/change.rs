@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn caret_stays_with_its_text() {
+    fn caret_position_is_adjusted_for_edits() {
         let insert = ViewChange::Insert { at: 3, text: "ab".into() };
         assert_eq!([2, 3, 4].map(|p| insert.map(p)), [2, 3, 6]);
         let delete = ViewChange::Delete { at: 3, chars: 4 };

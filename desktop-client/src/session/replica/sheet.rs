@@ -4,12 +4,12 @@ use bytes::Bytes;
 use rustidocs_sheet::{InputContext, SheetDocument, Workbook, WorkbookChange};
 use shared::protocol::state_vector::ClientId;
 
-use super::text::BrokenReplica;
+use super::text::CorruptReplicaError;
 
 /// A spreadsheet replica. Another thread can borrow it for long-running work, during which the UI shows the
 /// previous workbook.
 pub struct SheetReplica {
-    /// `None` while another thread has it.
+    /// The document, or `None` while it is lent to another thread.
     document: Option<SheetDocument>,
     /// The workbook from before the document was lent. It shares its cells with the document.
     shown: Workbook,
@@ -24,9 +24,9 @@ impl SheetReplica {
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the merge engine fails to set up the empty document.
-    pub fn new(client: ClientId) -> Result<SheetReplica, BrokenReplica> {
-        let document = SheetDocument::new(client).map_err(|_| BrokenReplica)?;
+    /// [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
+    pub fn new(client: ClientId) -> Result<SheetReplica, CorruptReplicaError> {
+        let document = SheetDocument::new(client).map_err(|_| CorruptReplicaError)?;
         let (shown, undo_state) = Default::default();
         Ok(SheetReplica { document: Some(document), shown, undo_state, untouched: true })
     }
@@ -49,7 +49,8 @@ impl SheetReplica {
         Some(document)
     }
 
-    /// Reclaims the lent document. Returns the workbook shown in the meantime.
+    /// Takes the document back from the other thread. Returns the workbook that was displayed in the
+    /// meantime.
     pub fn reclaim(&mut self, document: SheetDocument) -> Workbook {
         self.document = Some(document);
         std::mem::take(&mut self.shown)
@@ -88,13 +89,13 @@ impl SheetReplica {
 ///
 /// # Errors
 ///
-/// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and
+/// [`CorruptReplicaError`] if the document ends up corrupt. An update that is merely rejected is logged and
 /// skipped.
 pub fn apply(
     document: &mut SheetDocument,
     is_untouched: bool,
     updates: &[Bytes],
-) -> Result<Vec<WorkbookChange>, BrokenReplica> {
+) -> Result<Vec<WorkbookChange>, CorruptReplicaError> {
     let mut updates = updates;
     let mut changes = Vec::new();
     if let Some((first, rest)) = updates.split_first()
@@ -115,5 +116,5 @@ pub fn apply(
         }
         changes.extend(more);
     }
-    if document.document().is_broken() { Err(BrokenReplica) } else { Ok(changes) }
+    if document.document().is_broken() { Err(CorruptReplicaError) } else { Ok(changes) }
 }

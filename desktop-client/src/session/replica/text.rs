@@ -4,7 +4,7 @@ use bytes::Bytes;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::anchor::AnchorSide;
 use rustidocs_document::text::{Anchor, Delta, TextChange, VisibleText, delta};
-use rustidocs_markdown::{Cause, Splice, TableRepairState, repair};
+use rustidocs_markdown::{ChangeCause, Splice, TableRepairState, repair};
 use rustidocs_runtime::time::Instant;
 use serde_json::Value;
 use shared::protocol::state_vector::ClientId;
@@ -15,7 +15,7 @@ use crate::session::collaborator::Caret;
 /// The document is no longer usable. The user has to reopen it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the document can no longer be edited")]
-pub struct BrokenReplica;
+pub struct CorruptReplicaError;
 
 /// Result of undo, redo or a repair.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -35,8 +35,8 @@ pub struct TextReplica {
     elsewhere: Option<VisibleText>,
     /// Value of `Document::non_text_blocks` at the last check.
     others: usize,
-    /// The latest remote change or undo: the text before it, its steps and its cause.
-    unrepaired: Option<(VisibleText, Vec<Delta>, Cause)>,
+    /// The latest remote change or undo, as a tuple of the previous text, the deltas and the cause.
+    unrepaired: Option<(VisibleText, Vec<Delta>, ChangeCause)>,
     memory: TableRepairState,
 }
 
@@ -46,9 +46,9 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the merge engine fails to set up the empty document.
-    pub fn new(client: ClientId) -> Result<TextReplica, BrokenReplica> {
-        let document = TextDocument::new(client).map_err(|_| BrokenReplica)?;
+    /// [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
+    pub fn new(client: ClientId) -> Result<TextReplica, CorruptReplicaError> {
+        let document = TextDocument::new(client).map_err(|_| CorruptReplicaError)?;
         Ok(TextReplica {
             document,
             started: Instant::now(),
@@ -79,13 +79,13 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
+    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
     pub fn splice(
         &mut self,
         at: usize,
         deleted: usize,
         inserted: &str,
-    ) -> Result<Option<Bytes>, BrokenReplica> {
+    ) -> Result<Option<Bytes>, CorruptReplicaError> {
         if self.is_read_only() {
             return Ok(None);
         }
@@ -99,7 +99,7 @@ impl TextReplica {
         } else {
             at
         };
-        let update = self.document.splice(at, deleted, inserted, now).map_err(|_| BrokenReplica)?;
+        let update = self.document.splice(at, deleted, inserted, now).map_err(|_| CorruptReplicaError)?;
         Ok(update.map(Bytes::from))
     }
 
@@ -107,36 +107,37 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
-    pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, BrokenReplica> {
+    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, CorruptReplicaError> {
         self.memory.record(&self.document, splices);
         let splices = splices.iter().map(|splice| (splice.chars.clone(), &splice.text[..]));
-        Ok(self.document.splice_all(splices).map_err(|_| BrokenReplica)?.map(Bytes::from))
+        Ok(self.document.splice_all(splices).map_err(|_| CorruptReplicaError)?.map(Bytes::from))
     }
 
-    /// Repairs Markdown markup that collided in the latest [`apply`](Self::apply), undo or redo. Call it
-    /// before any other edit. `is_reconnect` is true for updates that were missed while offline.
+    /// Repairs Markdown markup that conflicting edits broke during the latest [`apply`](Self::apply), undo or
+    /// redo. Must be called before any other edit. `is_reconnect` is true for updates that were missed while
+    /// offline.
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
-    pub fn repair(&mut self, is_reconnect: bool) -> Result<UndoOutcome, BrokenReplica> {
+    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    pub fn repair(&mut self, is_reconnect: bool) -> Result<UndoOutcome, CorruptReplicaError> {
         let Some((before, steps, cause)) = self.unrepaired.take().filter(|_| !self.is_read_only()) else {
             return Ok(UndoOutcome::default());
         };
-        let cause = if is_reconnect { Cause::Reconnect } else { cause };
+        let cause = if is_reconnect { ChangeCause::Reconnect } else { cause };
         repair(&mut self.document, &before, &steps, cause, &mut self.memory)
             .map(undo_outcome)
-            .map_err(|_| BrokenReplica)
+            .map_err(|_| CorruptReplicaError)
     }
 
     /// Applies remote updates in one transaction. Returns the changes for the view.
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and
-    /// skipped.
-    pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, BrokenReplica> {
+    /// [`CorruptReplicaError`] if the document ends up corrupt. An update that is merely rejected is logged
+    /// and skipped.
+    pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, CorruptReplicaError> {
         let before = self.elsewhere.is_some().then(|| self.text().clone());
         let letters = self.document.visible().clone();
         let steps = self.apply_to_content(updates)?;
@@ -148,7 +149,7 @@ impl TextReplica {
         Ok(ViewChange::from_delta(delta::between(&shown, &self.text().to_string())))
     }
 
-    fn apply_to_content(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, BrokenReplica> {
+    fn apply_to_content(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, CorruptReplicaError> {
         self.unrepaired = None;
         let mut updates = updates;
         let mut steps = Vec::new();
@@ -156,8 +157,8 @@ impl TextReplica {
             && self.is_untouched()
             && let Ok(loaded) = TextDocument::load(self.document.document().client(), first)
         {
-            // This is a full document, so it may exceed the message size limit. It needs no individual steps
-            // either.
+            // This is a full document, so it may exceed the message size limit. There is also no need to
+            // compute individual deltas for it.
             let text = loaded.visible().to_string();
             self.document = loaded;
             updates = rest;
@@ -171,12 +172,12 @@ impl TextReplica {
         let updates: Vec<&[u8]> = updates.iter().map(|update| &update[..]).collect();
         let before = self.document.visible().clone();
         let (walk, outcomes) = self.document.apply(&updates);
-        self.unrepaired = Some((before, walk.clone(), Cause::Remote));
+        self.unrepaired = Some((before, walk.clone(), ChangeCause::Remote));
         for error in outcomes.into_iter().filter_map(Result::err) {
             tracing::warn!(%error, "rejected an update");
         }
         if self.document.document().is_broken() {
-            return Err(BrokenReplica);
+            return Err(CorruptReplicaError);
         }
         steps.extend(ViewChange::from_delta(walk));
         Ok(steps)
@@ -184,14 +185,14 @@ impl TextReplica {
 
     /// Checks whether the document is stored in another editor's format. Only needed after edits outside
     /// `content`, or if it is already read-only.
-    fn detect_foreign_format(&mut self) -> Result<(), BrokenReplica> {
+    fn detect_foreign_format(&mut self) -> Result<(), CorruptReplicaError> {
         let others = self.document.document().non_text_blocks();
         if self.is_read_only() || others != self.others {
             self.others = others;
             self.elsewhere = self
                 .document
                 .text_outside_content()
-                .map_err(|_| BrokenReplica)?
+                .map_err(|_| CorruptReplicaError)?
                 .map(|text| VisibleText::new(&text));
         }
         Ok(())
@@ -201,8 +202,8 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
-    pub fn undo(&mut self) -> Result<UndoOutcome, BrokenReplica> {
+    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    pub fn undo(&mut self) -> Result<UndoOutcome, CorruptReplicaError> {
         self.revert(TextDocument::undo)
     }
 
@@ -210,22 +211,22 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
-    pub fn redo(&mut self) -> Result<UndoOutcome, BrokenReplica> {
+    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    pub fn redo(&mut self) -> Result<UndoOutcome, CorruptReplicaError> {
         self.revert(TextDocument::redo)
     }
 
     fn revert<E>(
         &mut self,
         step: fn(&mut TextDocument) -> Result<Option<TextChange>, E>,
-    ) -> Result<UndoOutcome, BrokenReplica> {
+    ) -> Result<UndoOutcome, CorruptReplicaError> {
         if self.is_read_only() {
             return Ok(UndoOutcome::default());
         }
         let before = self.document.visible().clone();
-        let change = step(&mut self.document).map_err(|_| BrokenReplica)?;
+        let change = step(&mut self.document).map_err(|_| CorruptReplicaError)?;
         self.unrepaired = change.as_ref().map(|change| {
-            (before, change.steps.clone(), Cause::Undo { had_insertions: change.had_insertions })
+            (before, change.steps.clone(), ChangeCause::Undo { had_insertions: change.had_insertions })
         });
         Ok(undo_outcome(change))
     }

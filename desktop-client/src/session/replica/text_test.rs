@@ -5,7 +5,7 @@ use ropey::Rope;
 
 use super::*;
 
-/// A replica, and the text in its window.
+/// A replica and the text displayed in its window.
 struct Window {
     replica: TextReplica,
     shown: Rope,
@@ -94,7 +94,7 @@ fn caret_tracks_remote_edits_even_between_emoji() {
 }
 
 #[test]
-fn remote_positions_are_never_trusted() {
+fn invalid_remote_positions_are_handled_safely() {
     let mut ana = Window::new(1);
     ana.insert(0, "text");
     for hostile in [
@@ -135,14 +135,14 @@ fn out_of_order_update_is_not_lost() {
     assert_eq!(carla.text(), "ab");
 }
 
-/// The next action of one window.
+/// An action that a window can take in the test.
 #[derive(Debug, Clone)]
 enum Step {
     Insert(usize, String),
     Delete(usize, usize),
     Undo,
     Redo,
-    /// The window receives everything that the others sent.
+    /// The window receives all updates sent by the other windows.
     Hear,
 }
 
@@ -161,7 +161,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn windows_converge_in_any_order(steps in prop::collection::vec(step(), 1..80)) {
+    fn windows_converge_regardless_of_update_order(steps in prop::collection::vec(step(), 1..80)) {
         let mut windows = [Window::new(1), Window::new(2), Window::new(3)];
         let mut heard = [[0usize; 3]; 3];
         let receive = |windows: &mut [Window; 3], heard: &mut [[usize; 3]; 3], me: usize| {

@@ -1,4 +1,4 @@
-//! A room's driver: its sockets, files and clocks.
+//! The driver that handles network I/O, file I/O and timers for a room.
 
 use std::future::Future;
 use std::ops::ControlFlow;
@@ -16,7 +16,7 @@ use shared::names::DocumentId;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 use tokio::sync::mpsc;
 
-use super::{EditRejection, FromServer, Room, ToServer};
+use super::{EditRejection, Room, RoomInboundMessage, RoomOutboundMessage};
 use crate::i18n::tr;
 use crate::session::backoff::Backoff;
 use crate::session::collaborator::Collaborator;
@@ -24,7 +24,7 @@ use crate::session::connection::{self, ConnectionError, DocumentConnection};
 use crate::session::directory::{Directory, DirectoryError};
 use crate::session::journal::{Journal, StateDir};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
-use crate::session::mailbox::{Mailbox, OpeningId};
+use crate::session::mailbox::{Mailbox, OpenRequestId};
 use crate::session::notice::UserNotice;
 use crate::session::server::ServerAddress;
 
@@ -43,7 +43,7 @@ pub enum RoomCommand {
     Edit(Bytes),
     /// A field of the local awareness state, such as the caret.
     Presence(&'static str, Value),
-    /// Clears the document's other roots.
+    /// Clears all Yjs root types other than the document's text or sheets.
     RemoveOtherRoots,
     /// The user switched to another document. The room disconnects once everything is saved.
     Hide,
@@ -66,8 +66,9 @@ pub struct RoomOptions {
     pub kind: DocumentKind,
     /// The page's Yjs client id.
     pub client: ClientId,
-    /// The opening id, or 0 for a room without a page, which only delivers edits from an earlier run.
-    pub id: OpeningId,
+    /// The page's [`OpenRequestId`]. It is 0 for a room that has no page and only delivers edits left over
+    /// from a previous run.
+    pub id: OpenRequestId,
     /// Whether to create the document if it is missing.
     pub make: bool,
 }
@@ -85,7 +86,7 @@ pub struct RoomContext {
     pub mailbox: Mailbox,
     /// The local user.
     pub person: Collaborator,
-    /// The origin of the rooms' clock.
+    /// The instant from which all rooms measure time.
     pub started: Instant,
 }
 
@@ -118,7 +119,7 @@ pub struct Driver {
     room: Room,
     journal: Option<Journal>,
     commands: mpsc::Receiver<RoomCommand>,
-    to_server: Option<mpsc::Sender<ToServer>>,
+    to_server: Option<mpsc::Sender<RoomOutboundMessage>>,
     connection: Option<DocumentConnection>,
     link_since: Option<Instant>,
     attempt: Option<Attempt>,
@@ -126,7 +127,7 @@ pub struct Driver {
     backoff: Backoff,
     sync_at: Option<Instant>,
     copy_at: Option<Instant>,
-    /// True if remote edits are no longer written to the copy.
+    /// True if remote edits are no longer written to the document's local copy.
     is_copy_final: bool,
     /// True while the user is not viewing the document.
     is_hidden: bool,
@@ -136,10 +137,10 @@ pub struct Driver {
     refused: Option<String>,
 }
 
-/// The event that ended a wait.
+/// An event that wakes up the driver.
 enum Event {
     Command(RoomCommand),
-    Received(Vec<FromServer>),
+    Received(Vec<RoomInboundMessage>),
     /// True if the connection can accept another message, false if it is closed.
     LinkTakes(bool),
     Attempted(Result<DocumentConnection, ConnectionError>),
@@ -182,7 +183,7 @@ impl Driver {
             attempt_at: now,
             backoff: Backoff::new(Rng::from_system()),
             sync_at: None,
-            // The copy may lack the journal's edits.
+            // The local copy may not include the edits in the journal yet.
             copy_at: (copy.is_some() && !left.is_empty()).then_some(now),
             is_copy_final: false,
             gone: false,
@@ -243,7 +244,7 @@ impl Driver {
         if let Some(to_server) = &self.to_server
             && let Some(message) = self.room.next_message(now)
         {
-            // The queue has room, because this is the only sender.
+            // The queue cannot be full, because this is the only sender.
             let _ = to_server.try_send(message);
         }
     }
@@ -289,7 +290,7 @@ impl Driver {
         }
     }
 
-    fn on_messages(&mut self, messages: Vec<FromServer>) {
+    fn on_messages(&mut self, messages: Vec<RoomInboundMessage>) {
         if messages.is_empty() {
             self.on_disconnect();
             return;
@@ -297,11 +298,11 @@ impl Driver {
         let now = self.now_ms();
         for message in messages {
             match message {
-                FromServer::Deleted => self.on_deleted(),
-                FromServer::Refused(ref why) => self.on_change_rejected(why),
-                // The document is available offline once it has first been downloaded.
-                FromServer::Synced if !self.room.is_ready() => self.copy_at = Some(Instant::now()),
-                FromServer::Update(_) if !self.is_copy_final => {
+                RoomInboundMessage::Deleted => self.on_deleted(),
+                RoomInboundMessage::Refused(ref why) => self.on_change_rejected(why),
+                // The document becomes available offline after its first download.
+                RoomInboundMessage::Synced if !self.room.is_ready() => self.copy_at = Some(Instant::now()),
+                RoomInboundMessage::Update(_) if !self.is_copy_final => {
                     self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
                 }
                 _ => {}
@@ -315,7 +316,8 @@ impl Driver {
     fn on_disconnect(&mut self) {
         self.connection = None;
         self.to_server = None;
-        // Offline edits build on the current state. After a crash, an older copy could not show them.
+        // Offline edits depend on the current state, so after a crash they could not be applied to an
+        // outdated local copy.
         self.copy_at = self.copy_at.map(|_| Instant::now());
         // A server that rejects edits still accepts new connections at first, so only a stable connection
         // counts as success.
@@ -364,8 +366,9 @@ impl Driver {
         }
     }
 
-    /// Handles a document whose kind differs from the page's. The journal's edits cannot be delivered, so
-    /// they stay there. If the page is still shown, the window reopens the document with its real kind.
+    /// Handles a mismatch between the document's actual kind and the kind the page expects. The journaled
+    /// edits cannot be delivered, so they stay in the journal. If the page is still visible, the window
+    /// reopens the document with the correct kind.
     fn on_kind_mismatch(&mut self, kind: DocumentKind) {
         if !self.room.pending().is_empty() {
             let kept = if self.room.status(self.now_ms()).kept {
@@ -494,7 +497,7 @@ impl Driver {
     }
 }
 
-/// Creates the document if requested, and connects it.
+/// Connects to the document, creating it first if requested.
 async fn try_connect(
     server: ServerAddress,
     directory: Arc<Directory>,
@@ -502,7 +505,8 @@ async fn try_connect(
 ) -> Result<DocumentConnection, ConnectionError> {
     let RoomOptions { document, kind, make, id, .. } = opening;
     if id == 0 {
-        // The journal only has the kind that its window expected. The server knows the real one.
+        // The journal only records the document kind that the window expected, so fetch the actual kind from
+        // the server.
         match directory.kind(&document).await {
             Ok(Some(found)) if found != kind => return Err(ConnectionError::OtherKind(found)),
             Ok(_) => {}
@@ -530,7 +534,7 @@ pub fn random_client() -> ClientId {
 
 /// Receives the next messages, or an empty list if the connection is closed. Without a connection this waits
 /// forever.
-async fn next_messages(connection: &mut Option<DocumentConnection>) -> Vec<FromServer> {
+async fn next_messages(connection: &mut Option<DocumentConnection>) -> Vec<RoomInboundMessage> {
     let Some(connection) = connection else { return std::future::pending().await };
     let mut messages = Vec::new();
     connection.from_server.recv_many(&mut messages, MESSAGES_MAX).await;
@@ -538,7 +542,7 @@ async fn next_messages(connection: &mut Option<DocumentConnection>) -> Vec<FromS
 }
 
 /// Waits until the connection can accept another message. Returns false if it is closed.
-async fn wait_for_capacity(to_server: &Option<mpsc::Sender<ToServer>>) -> bool {
+async fn wait_for_capacity(to_server: &Option<mpsc::Sender<RoomOutboundMessage>>) -> bool {
     match to_server {
         Some(to_server) => to_server.reserve().await.is_ok(),
         None => std::future::pending().await,

@@ -6,18 +6,18 @@ use shared::protocol::StateVector;
 
 /// Messages from the room to the server, through the connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ToServer {
+pub enum RoomOutboundMessage {
     /// Requests everything not covered by this state vector.
     Ask(StateVector),
-    /// A local edit. Once it is *saved*, the connection replies with [`FromServer::Saved`] and its number, or
-    /// a later one.
+    /// A local edit. Once it is *saved*, the connection replies with a [`RoomInboundMessage::Saved`] that
+    /// carries this sequence number or a higher one.
     Update {
         /// Sequence number of the last edit in the update.
         number: u64,
         /// One Yjs v1 update.
         update: Bytes,
     },
-    /// The reply to [`FromServer::Asked`]: one Yjs v1 update.
+    /// The reply to [`RoomInboundMessage::Asked`]: one Yjs v1 update.
     Answer(Bytes),
     /// An awareness update.
     Presence(Bytes),
@@ -25,7 +25,7 @@ pub enum ToServer {
 
 /// Messages from the server to the room, through the connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FromServer {
+pub enum RoomInboundMessage {
     /// A remote edit: one Yjs v1 update.
     Update(Bytes),
     /// Everything the room requested has arrived.
@@ -36,7 +36,7 @@ pub enum FromServer {
     Presence(Bytes),
     /// A peer requests all clients' awareness states.
     PresenceAsked,
-    /// Local edits up to this number are *saved*.
+    /// All local edits up to this sequence number are *saved*.
     Saved(u64),
     /// The user's access to the document has changed.
     Access(Access),

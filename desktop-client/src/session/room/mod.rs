@@ -1,5 +1,5 @@
-//! One open document, sitting between its page and its connection. A room is a state machine with no sockets,
-//! files or clocks.
+//! A room represents one open document and sits between its page and its connection. It is a pure state
+//! machine that does no I/O and never reads the clock.
 //!
 //! The page submits its edits to the room, which numbers them, holds them until they are *saved*, and sends
 //! them to the connection. Remote edits reach the page only after being applied to the room's own copy of the
@@ -8,8 +8,8 @@
 //! # Layout
 //!
 //! - [`message`]: messages between a room and its connection.
-//! - [`driver`]: the room's sockets, files and clocks.
-//! - `other_roots`: data other than the text or sheets.
+//! - [`driver`]: network I/O, file I/O and timers for the room.
+//! - `other_roots`: Yjs root types other than the text or sheets.
 
 use std::collections::VecDeque;
 
@@ -17,7 +17,7 @@ use bytes::Bytes;
 use rustidocs_document::other_roots::OtherRoots;
 use rustidocs_document::update::{UpdateChunks, UpdateLimits};
 use rustidocs_document::users::{Access, AccessRole};
-use rustidocs_document::{ApplyOutcome, BadUpdate, Document, DocumentKind, validate};
+use rustidocs_document::{ApplyOutcome, Document, DocumentKind, UpdateValidationError, validate};
 use serde_json::Value;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
@@ -34,7 +34,7 @@ pub mod driver;
 pub mod message;
 mod other_roots;
 
-pub use message::{FromServer, ToServer};
+pub use message::{RoomInboundMessage, RoomOutboundMessage};
 
 /// Maximum number of replies queued for the connection. Further peer requests are dropped.
 const ANSWERS_MAX: usize = 4;
@@ -79,7 +79,7 @@ pub enum EditRejection {
     Full,
     /// The document rejected the page's update, which indicates a bug.
     #[error("a local edit was rejected: {0}")]
-    Bad(#[from] BadUpdate),
+    Bad(#[from] UpdateValidationError),
 }
 
 impl Room {
@@ -103,8 +103,7 @@ impl Room {
         }
     }
 
-    /// Restores local state: the document's copy and the edits from earlier runs, which are already in
-    /// `pending`.
+    /// Restores the document's local copy and the edits from previous runs, which are already in `pending`.
     pub fn restore(&mut self, copy: Option<&[u8]>, left: &[LocalEdit]) {
         // A full document may exceed the message size limit.
         if let Some(copy) = copy
@@ -126,7 +125,7 @@ impl Room {
         &self.pending
     }
 
-    /// Mutable access to the same queue, for the driver.
+    /// Gives the driver mutable access to the queue of unsaved edits.
     pub fn pending_mut(&mut self) -> &mut PendingEdits {
         &mut self.pending
     }
@@ -136,8 +135,8 @@ impl Room {
     ///
     /// # Errors
     ///
-    /// [`EditRejection::Full`] if too much is unsaved, [`EditRejection::Bad`] if the document rejects the
-    /// update.
+    /// [`EditRejection::Full`] if there are too many unsaved edits, [`EditRejection::Bad`] if the document
+    /// rejects the update.
     pub fn apply_local_edit(&mut self, update: Bytes, now_ms: u64) -> Result<Vec<LocalEdit>, EditRejection> {
         if self.is_full() {
             return Err(EditRejection::Full);
@@ -192,9 +191,9 @@ impl Room {
         self.set_access(Access { role: AccessRole::Read, links: false, ..self.access.clone() });
     }
 
-    /// Records why there is no connection, as a sentence. `None` means the server is unavailable.
+    /// Records a message explaining why the connection failed. `None` means the server is unavailable.
     pub fn set_connection_error(&mut self, why: Option<String>) {
-        // Denied access stays denied while the server is unavailable.
+        // If access was denied, keep that status while the server is unavailable.
         if why.is_some() || self.can_write() {
             self.trouble = why;
         }
@@ -208,10 +207,10 @@ impl Room {
     }
 
     /// Handles a message from the connection. Returns the last saved edit number, if it advanced.
-    pub fn on_message(&mut self, message: FromServer, now_ms: u64) -> Option<u64> {
+    pub fn on_message(&mut self, message: RoomInboundMessage, now_ms: u64) -> Option<u64> {
         match message {
-            FromServer::Update(update) => self.apply_remote_update(update),
-            FromServer::Synced => {
+            RoomInboundMessage::Update(update) => self.apply_remote_update(update),
+            RoomInboundMessage::Synced => {
                 if let Some(connected) = &mut self.connected {
                     connected.synced = true;
                     self.connection = ConnectionStatus::Online;
@@ -219,15 +218,15 @@ impl Room {
                     self.saving.record_ack(!self.pending.is_empty(), now_ms);
                 }
             }
-            FromServer::Asked(known) => self.reply_to_sync(&known),
-            FromServer::Presence(update) => self.presence.receive(&update, now_ms),
-            FromServer::PresenceAsked => self.presence.on_query(),
-            FromServer::Access(access) => self.set_access(access),
-            FromServer::Barred(why) => self.on_access_denied(to_sentence(&why)),
+            RoomInboundMessage::Asked(known) => self.reply_to_sync(&known),
+            RoomInboundMessage::Presence(update) => self.presence.receive(&update, now_ms),
+            RoomInboundMessage::PresenceAsked => self.presence.on_query(),
+            RoomInboundMessage::Access(access) => self.set_access(access),
+            RoomInboundMessage::Barred(why) => self.on_access_denied(to_sentence(&why)),
             // The driver closes the room or notifies the user.
-            FromServer::Deleted => {}
-            FromServer::Refused(_) => self.refused = !self.pending.is_empty(),
-            FromServer::Saved(number) => {
+            RoomInboundMessage::Deleted => {}
+            RoomInboundMessage::Refused(_) => self.refused = !self.pending.is_empty(),
+            RoomInboundMessage::Saved(number) => {
                 self.refused = false;
                 let news = self.pending.mark_saved_through(number);
                 if news {
@@ -260,27 +259,27 @@ impl Room {
     }
 
     /// The next outgoing message.
-    pub fn next_message(&mut self, now_ms: u64) -> Option<ToServer> {
+    pub fn next_message(&mut self, now_ms: u64) -> Option<RoomOutboundMessage> {
         let may_write = self.can_write();
         let connected = self.connected.as_mut()?;
         if !connected.asked {
             connected.asked = true;
-            return Some(ToServer::Ask(self.document.state_vector()));
+            return Some(RoomOutboundMessage::Ask(self.document.state_vector()));
         }
         if let Some(message) = self.presence.message(now_ms) {
-            return Some(ToServer::Presence(message.into()));
+            return Some(RoomOutboundMessage::Presence(message.into()));
         }
         if let Some(answer) = connected.answers.pop_front() {
-            return Some(ToServer::Answer(answer));
+            return Some(RoomOutboundMessage::Answer(answer));
         }
         let edit = self.pending.after(connected.sent).next().filter(|_| may_write)?;
         connected.sent = edit.last;
-        Some(ToServer::Update { number: edit.last, update: edit.update.clone() })
+        Some(RoomOutboundMessage::Update { number: edit.last, update: edit.update.clone() })
     }
 
     /// A closing page's final message, which tells peers to remove its awareness state.
-    pub fn leave_message(&mut self, now_ms: u64) -> ToServer {
-        ToServer::Presence(self.presence.leave_message(now_ms).into())
+    pub fn leave_message(&mut self, now_ms: u64) -> RoomOutboundMessage {
+        RoomOutboundMessage::Presence(self.presence.leave_message(now_ms).into())
     }
 
     /// Takes the updates for the page since the last call.
@@ -288,13 +287,13 @@ impl Room {
         std::mem::take(&mut self.foreign)
     }
 
-    /// Returns the list of the document's other roots, if it may have changed since the last call.
+    /// Returns the document's extra Yjs root types, if they may have changed since the last call.
     pub fn take_other_roots(&mut self, now_ms: u64) -> Option<OtherRoots> {
         self.other_roots.take(&self.document, now_ms)
     }
 
-    /// Returns the edits that clear the document's other roots, for [`Room::apply_local_edit`]. The page
-    /// receives them like remote edits.
+    /// Returns the edits that clear the document's extra Yjs root types, to be passed to
+    /// [`Room::apply_local_edit`]. The page receives them as if they were remote edits.
     pub fn remove_other_roots(&mut self) -> Vec<Bytes> {
         let updates = other_roots::removal_updates(&self.document).into_iter().flatten();
         let updates: Vec<Bytes> = updates.map(Bytes::from).collect();
@@ -302,7 +301,7 @@ impl Room {
         updates
     }
 
-    /// The peers, if anything about them changed since the last call.
+    /// Returns the peer list if it has changed since the last call.
     pub fn take_peers(&mut self) -> Option<Vec<Peer>> {
         self.presence.take_peers()
     }
@@ -317,7 +316,7 @@ impl Room {
         self.access.role >= AccessRole::Write
     }
 
-    /// Returns true if there is something to show.
+    /// Returns true if there is content to display.
     pub fn is_ready(&self) -> bool {
         self.ready
     }
@@ -336,7 +335,7 @@ impl Room {
         }
     }
 
-    /// The next time at which [`Room::status`] changes without another event.
+    /// Returns when [`Room::status`] will next change if no other event occurs.
     pub fn status_at_ms(&self, now_ms: u64) -> Option<u64> {
         self.saving.changes_at_ms(!self.pending.is_empty(), now_ms)
     }
@@ -363,9 +362,10 @@ impl Room {
         }
     }
 
-    /// Replies to a peer that has everything in `known`.
+    /// Replies to a sync request from a peer whose state vector is `known`.
     fn reply_to_sync(&mut self, known: &StateVector) {
-        // A reply repeats all of the document's deletions, and the service accepts no edits from a viewer.
+        // A sync reply always includes all of the document's deletions, and the service rejects edits from
+        // viewers.
         if !self.can_write() {
             return;
         }
@@ -376,8 +376,8 @@ impl Room {
         if is_first && !self.lacks_more_than_pending(known) {
             return;
         }
-        // The peer treats a reply as complete, which would be wrong while this copy has updates with missing
-        // dependencies. The peer will ask again.
+        // The peer assumes that a reply is complete, which is not the case while the room's document has
+        // updates with missing dependencies. The peer will repeat its request.
         if !is_first && self.document.pending_updates().next().is_some() {
             return;
         }

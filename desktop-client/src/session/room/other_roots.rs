@@ -1,5 +1,5 @@
-//! Keeps the list of a document's other roots up to date. Building it reads the whole document, so it is
-//! throttled and only done when it may have changed.
+//! Tracks a document's Yjs root types other than its text or sheets. Listing them reads the whole document,
+//! so the list is rebuilt at a limited rate and only when it may have changed.
 
 use rustidocs_document::Document;
 use rustidocs_document::other_roots::{self, OtherRoots};
@@ -7,12 +7,12 @@ use shared::protocol::StateVector;
 
 use crate::session::limits::OTHER_ROOTS_WAIT_MS;
 
-/// The list's state for one document.
+/// Tracks when a document's list of extra root types needs rebuilding.
 #[derive(Debug, Default)]
 pub(super) struct OtherRootsTracker {
     /// Value of [`Document::extra_blocks`] when the list was built.
     extra_blocks: usize,
-    /// True if the list had roots, in which case any edit may have removed them.
+    /// True if the last list was not empty, in which case any edit may have removed one of its root types.
     has_roots: bool,
     is_edited: bool,
     /// Earliest time for the next rebuild.
@@ -25,7 +25,7 @@ impl OtherRootsTracker {
         self.is_edited = true;
     }
 
-    /// Returns a new list, if one is due.
+    /// Rebuilds and returns the list if a rebuild is due.
     pub(super) fn take(&mut self, document: &Document, now_ms: u64) -> Option<OtherRoots> {
         let is_stale = self.extra_blocks != document.extra_blocks() || self.has_roots && self.is_edited;
         if !is_stale || now_ms < self.next_ms {
@@ -39,7 +39,8 @@ impl OtherRootsTracker {
     }
 }
 
-/// Returns the edits that clear all other roots. There are none for another editor's document.
+/// Returns the edits that clear all extra root types. Returns no edits if the document is in another editor's
+/// format.
 pub(super) fn removal_updates(document: &Document) -> Option<Vec<Vec<u8>>> {
     let (kind, whole) = (document.kind(), full_state(document)?);
     other_roots::list(kind, &whole).ok().filter(|list| list.has_own_content)?;

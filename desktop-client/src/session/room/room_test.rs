@@ -15,7 +15,7 @@ fn room() -> Room {
     Room::new(DocumentKind::Text, PAGE, 1_005, &Collaborator::new("Ana", None))
 }
 
-/// A page that types into a room.
+/// A simulated page that submits edits to a room.
 struct Typist(TextDocument);
 
 impl Typist {
@@ -33,19 +33,19 @@ impl Typist {
 }
 
 /// All messages that the room has to send now.
-fn drain_messages(room: &mut Room, now_ms: u64) -> Vec<ToServer> {
+fn drain_messages(room: &mut Room, now_ms: u64) -> Vec<RoomOutboundMessage> {
     std::iter::from_fn(|| {
         room.next_message_at_ms().filter(|at| *at <= now_ms).and_then(|_| room.next_message(now_ms))
     })
     .collect()
 }
 
-fn numbers(messages: &[ToServer]) -> Vec<u64> {
+fn numbers(messages: &[RoomOutboundMessage]) -> Vec<u64> {
     messages
         .iter()
-        .filter_map(
-            |message| if let ToServer::Update { number, .. } = message { Some(*number) } else { None },
-        )
+        .filter_map(|message| {
+            if let RoomOutboundMessage::Update { number, .. } = message { Some(*number) } else { None }
+        })
         .collect()
 }
 
@@ -57,16 +57,19 @@ fn new_connection_sends_the_initial_sync_messages() {
     assert_eq!(drain_messages(&mut room, 0), [], "without a connection nothing is said");
     room.on_connect(Access::without_auth());
     let first = drain_messages(&mut room, 0);
-    assert!(matches!(first[0], ToServer::Ask(_)) && matches!(first[1], ToServer::Presence(_)));
+    assert!(
+        matches!(first[0], RoomOutboundMessage::Ask(_))
+            && matches!(first[1], RoomOutboundMessage::Presence(_))
+    );
     assert_eq!(numbers(&first), [2], "merged into one");
     assert_eq!(room.status(NOW_MS).label(), "2 unsaved changes");
-    room.on_message(FromServer::Synced, 0);
+    room.on_message(RoomInboundMessage::Synced, 0);
     assert_eq!(room.status(NOW_MS).label(), "Saving…");
     let late = room.status_at_ms(NOW_MS).unwrap();
     assert_eq!(room.status(late).label(), "2 unsaved changes");
-    assert_eq!(room.on_message(FromServer::Saved(1), 0), None, "half of it is nothing");
+    assert_eq!(room.on_message(RoomInboundMessage::Saved(1), 0), None, "half of it is nothing");
     assert_eq!(room.status(late).label(), "2 unsaved changes");
-    assert_eq!(room.on_message(FromServer::Saved(2), 0), Some(2));
+    assert_eq!(room.on_message(RoomInboundMessage::Saved(2), 0), Some(2));
     assert_eq!(room.status(0).label(), "Saving…", "the next letter may follow");
     assert_eq!(room.status(room.status_at_ms(0).unwrap()).label(), "All changes saved");
     assert_eq!(room.status(NOW_MS).label(), "All changes saved");
@@ -76,7 +79,7 @@ fn new_connection_sends_the_initial_sync_messages() {
 fn edits_sent_on_lost_connection_are_resent() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     room.on_connect(Access::without_auth());
-    room.on_message(FromServer::Synced, 0);
+    room.on_message(RoomInboundMessage::Synced, 0);
     room.apply_local_edit(ana.type_text(0, "a"), 0).unwrap();
     assert_eq!(numbers(&drain_messages(&mut room, 0)), [1]);
     assert_eq!(numbers(&drain_messages(&mut room, 0)), [] as [u64; 0]);
@@ -94,19 +97,20 @@ fn edits_are_held_while_read_only_and_sent_when_access_returns() {
         [AccessRole::Read, AccessRole::Write].map(|role| Access { role, ..Access::without_auth() });
     room.apply_local_edit(ana.type_text(0, "a"), 0).unwrap();
     room.on_connect(reader.clone());
-    room.on_message(FromServer::Asked(StateVector::new()), 0);
-    room.on_message(FromServer::Asked(StateVector::new()), 0);
-    let kept = |sent: &[ToServer]| {
-        sent.iter().all(|message| matches!(message, ToServer::Ask(_) | ToServer::Presence(_)))
+    room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
+    room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
+    let kept = |sent: &[RoomOutboundMessage]| {
+        sent.iter()
+            .all(|message| matches!(message, RoomOutboundMessage::Ask(_) | RoomOutboundMessage::Presence(_)))
     };
     assert!(kept(&drain_messages(&mut room, 0)));
-    room.on_message(FromServer::Synced, 0);
+    room.on_message(RoomInboundMessage::Synced, 0);
     assert_eq!((room.status(NOW_MS).unsaved, room.status(NOW_MS).can_write()), (1, false));
-    room.on_message(FromServer::Access(writer.clone()), 0);
+    room.on_message(RoomInboundMessage::Access(writer.clone()), 0);
     assert_eq!(numbers(&drain_messages(&mut room, 0)), [1]);
 
     // Access is revoked before the edit is saved.
-    room.on_message(FromServer::Barred("this link was revoked: ask for a new one".into()), 0);
+    room.on_message(RoomInboundMessage::Barred("this link was revoked: ask for a new one".into()), 0);
     room.on_disconnect(1);
     room.set_connection_error(None);
     let status = room.status(NOW_MS);
@@ -123,13 +127,13 @@ fn resends_only_edits_that_the_server_lost() {
     room.on_connect(Access::without_auth());
     room.apply_local_edit(ana.type_text(0, "saved"), 0).unwrap();
     drain_messages(&mut room, 0);
-    room.on_message(FromServer::Saved(1), 0);
+    room.on_message(RoomInboundMessage::Saved(1), 0);
     room.apply_local_edit(ana.type_text(5, "!"), 0).unwrap();
     let knows_all_but_pending: StateVector = [(PAGE, 5)].into_iter().collect();
-    room.on_message(FromServer::Asked(knows_all_but_pending), 0);
-    let is_answer = |message: &ToServer| matches!(message, ToServer::Answer(_));
+    room.on_message(RoomInboundMessage::Asked(knows_all_but_pending), 0);
+    let is_answer = |message: &RoomOutboundMessage| matches!(message, RoomOutboundMessage::Answer(_));
     assert!(!drain_messages(&mut room, 0).iter().any(is_answer));
-    room.on_message(FromServer::Asked(StateVector::new()), 0);
+    room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
     assert!(drain_messages(&mut room, 0).iter().any(is_answer));
 }
 
@@ -138,16 +142,16 @@ fn resends_edits_when_server_requests_them_again() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     room.on_connect(Access::without_auth());
     room.apply_local_edit(ana.type_text(0, "builds on what the server lacks"), 0).unwrap();
-    let is_answer = |message: &ToServer| matches!(message, ToServer::Answer(_));
+    let is_answer = |message: &RoomOutboundMessage| matches!(message, RoomOutboundMessage::Answer(_));
     drain_messages(&mut room, 0);
-    room.on_message(FromServer::Asked(StateVector::new()), 0);
+    room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
     assert!(!drain_messages(&mut room, 0).iter().any(is_answer), "it is on its way");
-    room.on_message(FromServer::Asked(StateVector::new()), 0);
+    room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
     assert!(drain_messages(&mut room, 0).iter().any(is_answer), "it was not taken");
     let mut ben = Typist::new(9);
     let _missed = ben.type_text(0, "a");
-    room.on_message(FromServer::Update(ben.type_text(1, "b")), 0);
-    room.on_message(FromServer::Asked(StateVector::new()), 0);
+    room.on_message(RoomInboundMessage::Update(ben.type_text(1, "b")), 0);
+    room.on_message(RoomInboundMessage::Asked(StateVector::new()), 0);
     assert!(
         !drain_messages(&mut room, 0).iter().any(is_answer),
         "an answer would not be all that it was told"
@@ -160,9 +164,9 @@ fn missing_update_triggers_resync() {
     room.on_connect(Access::without_auth());
     drain_messages(&mut room, 0);
     let _missed = ben.type_text(0, "a");
-    room.on_message(FromServer::Update(ben.type_text(1, "b")), 0);
-    assert!(matches!(drain_messages(&mut room, 0)[..], [ToServer::Ask(_)]));
-    room.on_message(FromServer::Update(Bytes::from_static(b"\x01\xff\xff\xff\xff")), 0);
+    room.on_message(RoomInboundMessage::Update(ben.type_text(1, "b")), 0);
+    assert!(matches!(drain_messages(&mut room, 0)[..], [RoomOutboundMessage::Ask(_)]));
+    room.on_message(RoomInboundMessage::Update(Bytes::from_static(b"\x01\xff\xff\xff\xff")), 0);
     assert_eq!(room.take_remote_updates().len(), 1);
 }
 
@@ -190,7 +194,7 @@ enum Step {
     Delete(usize),
     Connect,
     Cut,
-    /// Delivers this many messages.
+    /// Delivers the given number of messages.
     Talk(usize),
 }
 
@@ -205,7 +209,8 @@ fn step() -> impl Strategy<Value = (usize, Step)> {
     (0usize..2, step)
 }
 
-/// A window: its page, its room, and the numbers of the edits sent on its connection, in order.
+/// A simulated window with a page, a room, and the sequence numbers of the edits sent on its connection, in
+/// order.
 struct Window {
     page: Typist,
     room: Room,
@@ -290,39 +295,39 @@ fn exchange_messages(windows: &mut [Window], server: &mut Typist, me: usize, mes
         }
         let Some(message) = windows[me].room.next_message(0) else { break };
         match message {
-            ToServer::Ask(known) => {
+            RoomOutboundMessage::Ask(known) => {
                 let state = server.0.document().encode_since(&known).unwrap();
-                receive(&mut windows[me], FromServer::Update(state.into()));
-                receive(&mut windows[me], FromServer::Synced);
+                receive(&mut windows[me], RoomInboundMessage::Update(state.into()));
+                receive(&mut windows[me], RoomInboundMessage::Synced);
                 let known = server.0.document().state_vector();
-                receive(&mut windows[me], FromServer::Asked(known));
+                receive(&mut windows[me], RoomInboundMessage::Asked(known));
             }
-            ToServer::Update { number, update } => {
+            RoomOutboundMessage::Update { number, update } => {
                 server.0.apply(&[&update]);
                 if let Some(saved) = windows[me].unsaved.pop() {
-                    receive(&mut windows[me], FromServer::Saved(saved));
+                    receive(&mut windows[me], RoomInboundMessage::Saved(saved));
                 }
                 windows[me].unsaved.push(number);
                 for other in (0..windows.len()).filter(|&other| other != me) {
                     if windows[other].connected {
-                        receive(&mut windows[other], FromServer::Update(update.clone()));
+                        receive(&mut windows[other], RoomInboundMessage::Update(update.clone()));
                     }
                 }
             }
-            ToServer::Answer(update) => {
+            RoomOutboundMessage::Answer(update) => {
                 server.0.apply(&[&update]);
             }
-            ToServer::Presence(_) => {}
+            RoomOutboundMessage::Presence(_) => {}
         }
     }
     if messages == usize::MAX
         && let Some(saved) = windows[me].unsaved.pop()
     {
-        receive(&mut windows[me], FromServer::Saved(saved));
+        receive(&mut windows[me], RoomInboundMessage::Saved(saved));
     }
 }
 
-fn receive(window: &mut Window, message: FromServer) {
+fn receive(window: &mut Window, message: RoomInboundMessage) {
     window.room.on_message(message, 0);
     let updates = window.room.take_remote_updates();
     let updates: Vec<&[u8]> = updates.iter().map(|update| &update[..]).collect();

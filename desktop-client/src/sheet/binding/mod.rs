@@ -8,7 +8,7 @@
 //!
 //! - [`display`]: presents the workbook. [`editing`]: turns user input into edits.
 //! - [`formulas`]: formula editing aids. [`data`]: tables, charts, names, notes and search.
-//! - [`menu`]: the context menu. [`tools`]: the toolbar. [`saving`]: the document as a file.
+//! - [`menu`]: the context menu. [`tools`]: the toolbar. [`saving`]: file export.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -35,7 +35,7 @@ use crate::i18n::tr;
 use crate::session::collaborator::Peer;
 use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::sheet::apply;
-use crate::session::replica::{BrokenReplica, SheetReplica};
+use crate::session::replica::{CorruptReplicaError, SheetReplica};
 use crate::ui::accessible::named;
 
 mod data;
@@ -64,7 +64,7 @@ pub enum BindingEvent {
     Message(String),
     /// Prompts the user to rename this sheet.
     AskName(SheetId, String),
-    /// The document was lent to a background job, or returned.
+    /// A background job started or stopped using the document.
     Busy(bool),
     /// The document is no longer usable.
     Failed,
@@ -123,15 +123,16 @@ pub(super) struct Binding {
     /// The cell in the formula bar, with its sheet. An edit changes this cell, even if another sheet is shown
     /// while a formula is typed.
     target: RefCell<Option<(SheetId, CellKey)>>,
-    /// The content the edit started from. `None` if the user typed over it.
+    /// The cell's content when editing began. `None` if the user typed over it.
     offered: RefCell<Option<String>>,
-    /// What the user had seen before the cell editor covered the cell.
+    /// The document state that the user last saw before the cell editor covered the cell.
     seen: RefCell<Option<SeenToken>>,
-    /// The workbook whose addresses the open formula uses, if that is not the current one.
+    /// The workbook version that the addresses in the edited formula refer to, if it is not the current
+    /// version.
     formula_layout: RefCell<Option<Workbook>>,
     pointed: RefCell<Option<PointedReference>>,
     peers: RefCell<Vec<Peer>>,
-    /// The cells with open threads, and the thread ids.
+    /// The cells that have unresolved comment threads, with the thread ids.
     commented: RefCell<Vec<(String, CellAnchor)>>,
     copied: RefCell<Option<ClipboardCells>>,
     /// The user's private filters. Other users see all rows.
@@ -212,7 +213,7 @@ impl Binding {
                 }
                 match applied {
                     Ok(changes) => binding.show(&changes),
-                    Err(BrokenReplica) => (binding.report)(BindingEvent::Failed),
+                    Err(CorruptReplicaError) => (binding.report)(BindingEvent::Failed),
                 }
                 if let Some(viewport) = viewport {
                     binding.restore_viewport(viewport);

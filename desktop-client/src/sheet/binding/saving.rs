@@ -1,4 +1,4 @@
-//! The document as it is saved in a file.
+//! Provides the document's content for saving to a file.
 
 use std::rc::Rc;
 
@@ -15,7 +15,7 @@ pub(crate) struct SheetContent {
 }
 
 impl Binding {
-    /// Returns the document with all of the user's edits, blocking if it is in a background job.
+    /// Returns the document with all of the user's edits applied. Blocks if a background job is using it.
     pub(in crate::sheet) fn content(self: &Rc<Self>) -> SheetContent {
         self.wait_until_idle();
         let sheet = self.with_sheet(|_, sheet| sheet.name().to_owned()).unwrap_or_default();

@@ -136,7 +136,7 @@ impl SheetFixture {
         self.binding.point(range(from, to))
     }
 
-    /// Clicks a button on the only conflict.
+    /// Clicks a button in the conflict bar, which must list exactly one conflict.
     pub(super) fn resolve_conflict(&self, label: &str) {
         let bar = self.binding.parts.conflicts.widget();
         assert!(bar.get_visible());
@@ -207,7 +207,7 @@ impl SheetFixture {
         self.binding.parts.text.text().into()
     }
 
-    /// A cell's content in Ben's copy, as a user would type it.
+    /// Returns a cell's raw input in Ben's replica.
     pub(super) fn remote_input(&self, cell: &str) -> String {
         let Position { row, col } = at(cell);
         let workbook = self.ben.workbook();

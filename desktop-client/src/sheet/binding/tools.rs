@@ -50,7 +50,7 @@ impl Binding {
         }
     }
 
-    /// The ranges that were selected with Ctrl before the last one.
+    /// Returns all ranges in a Ctrl+click multi-selection except the last one.
     pub(super) fn extra_ranges(&self) -> Vec<RangeRef> {
         self.parts
             .grid

@@ -32,7 +32,7 @@ const FIT_SPACE: f64 = 12.0;
 pub struct Decorations {
     /// Number of frozen rows and columns.
     pub frozen: Position,
-    /// The filter the user sees.
+    /// The filter that applies to the local user.
     pub filter: Option<FilterHeader>,
     /// The row and column groups that are not inside a collapsed one.
     pub(super) groups: [Vec<OutlineGroup>; 2],
@@ -42,18 +42,18 @@ pub struct Decorations {
     pub(super) fixed: Position,
     /// The cells that the fill handle was dragged to.
     pub(super) filling: Option<Selection>,
-    /// The row or column before which the dragged ones will be dropped.
+    /// The index at which the dragged rows or columns will be inserted.
     pub(super) dropping: Option<(sheet::Axis, usize)>,
 }
 
 /// The header row of a filter. Its cells have buttons.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FilterHeader {
-    /// Its row.
+    /// The index of the header row.
     pub row: usize,
-    /// Its columns.
+    /// The columns that the filter covers.
     pub cols: RangeInclusive<usize>,
-    /// The columns with a condition.
+    /// The columns that have a filter condition.
     pub set: BTreeSet<usize>,
 }
 
@@ -77,25 +77,26 @@ pub enum DimensionEvent {
     FillTo {
         /// The selected cells plus those to fill.
         into: Selection,
-        /// True if the cells are only copied.
+        /// True to copy the cells instead of continuing a series.
         copies: bool,
     },
     /// Autofills down as far as the adjacent column extends.
     FillDown,
-    /// Copies the first selected row or column into the others.
+    /// Copies the first selected row or column into the rest of the selection.
     Copy(sheet::Axis),
-    /// Moves the selected rows or columns before this one.
+    /// Moves the selected rows or columns to just before the given index.
     MoveTo(sheet::Axis, usize),
     /// Moves the selected rows or columns by one.
     Step {
         /// Rows or columns.
         axis: sheet::Axis,
-        /// True for down and right.
+        /// True to move down or right, false to move up or left.
         forward: bool,
     },
-    /// Groups the selected rows or columns if true, or ungroups them.
+    /// Groups the selected rows or columns if the flag is true, and ungroups them otherwise.
     Group(bool),
-    /// Collapses a group if true, or expands it. Without a range, applies to the selection's group.
+    /// Collapses a group if the flag is true, and expands it otherwise. If no range is given, uses the group
+    /// that contains the selection.
     Collapse(Option<DimensionRange>, bool),
     /// Fits a row or column to its content.
     Fit(GridPart),
@@ -124,8 +125,8 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
         Key::Up | Key::Down if alt && shift => {
             Some(GridEvent::Dimension(DimensionEvent::Collapse(None, key == Key::Up)))
         }
-        // Only entire rows or columns move. In a cell, the same keys open the drop-down, and users try them
-        // even if it has none.
+        // Only move when entire rows or columns are selected. In a cell, the same shortcut opens the
+        // drop-down, and users press it even in cells without one.
         Key::Up | Key::Down if alt && is_whole(sheet::Axis::Row) => step(sheet::Axis::Row, key == Key::Down),
         Key::Left | Key::Right if alt && is_whole(sheet::Axis::Col) => {
             step(sheet::Axis::Col, key == Key::Right)
@@ -166,7 +167,7 @@ impl Model {
         self.marks.filter.as_ref().is_some_and(|filter| filter.row == at.row && filter.cols.contains(&at.col))
     }
 
-    /// The column whose filter button is at a point.
+    /// Returns the column whose filter button is at the given point.
     pub(super) fn button_at(&self, x: f64, y: f64, scroll: (f64, f64)) -> Option<usize> {
         let Some(GridPart::Cell(at)) = part_at(self, x, y, scroll) else { return None };
         let right = self.cols.offset(at.col + 1) - self.to_sheet_coords(x, y, scroll).0;
@@ -175,7 +176,8 @@ impl Model {
         (is_drawn && right <= BUTTON + 2.0).then_some(at.col)
     }
 
-    /// Returns true if the fill handle is at a point. Whole rows and columns have none.
+    /// Returns true if the given point is on the fill handle. There is no handle when entire rows or columns
+    /// are selected.
     pub(super) fn handle_at(&self, x: f64, y: f64, scroll: (f64, f64)) -> bool {
         if self.is_whole(sheet::Axis::Row) || self.is_whole(sheet::Axis::Col) {
             return false;
@@ -248,7 +250,7 @@ impl Grid {
     }
 }
 
-/// The cursor over a handle or button. `None` if there is none.
+/// Returns the mouse cursor to show over a handle or button, or `None` elsewhere.
 pub(super) fn cursor(grid: &Grid, x: f64, y: f64) -> Option<&'static str> {
     let scroll = grid.imp().scroll();
     grid.read(|model| {

@@ -142,7 +142,7 @@ impl GridFrame<'_> {
         self.draw_indicators(snapshot, colors, rows, cols);
     }
 
-    /// Draws the buttons in a filter's header row. Those with a condition are filled.
+    /// Draws the buttons in a filter's header row. A button is drawn filled if its column has a condition.
     fn draw_filter_buttons(
         &mut self,
         widget: &gtk::Widget,
@@ -336,8 +336,8 @@ impl GridFrame<'_> {
         }
     }
 
-    /// Fits a number that is wider than its cell by dropping decimal places, shrinking the digits, or showing
-    /// a row of `#`. A clipped number would read as a different one.
+    /// Fits a number that is wider than its cell by dropping decimal places, reducing the font size, or
+    /// showing a row of `#`. Numbers are never clipped, because they could be misread.
     fn fit_number(
         &mut self,
         context: &gtk::pango::Context,
@@ -401,7 +401,7 @@ impl GridFrame<'_> {
         if !selection.is_single() {
             let (ax, ay, awidth, aheight) = self.selection_rect(&Selection::cell(selection.active));
             let veil = with_alpha(&colors.accent, 0.14);
-            // The active cell stays clear, so fill the four areas above, below, left and right of it.
+            // The active cell is not shaded, so fill the four areas above, below, left and right of it.
             fill(snapshot, &veil, x, y, width, ay - y);
             fill(snapshot, &veil, x, ay + aheight, width, y + height - ay - aheight);
             fill(snapshot, &veil, x, ay, ax - x, aheight);
@@ -439,7 +439,7 @@ impl GridFrame<'_> {
         }
     }
 
-    /// Draws each name above its selection, over a header or frozen row if necessary.
+    /// Draws each collaborator's name above their selection, overlapping a header or frozen row if necessary.
     fn draw_peer_names(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, scroll: (f64, f64)) {
         let (context, model) = (widget.pango_context(), self.model);
         for peer in &model.peers {
@@ -524,8 +524,8 @@ impl GridFrame<'_> {
     }
 }
 
-/// A cell's text color. Explicit colors are kept, as in other apps. Only the dark theme has backgrounds
-/// that the author did not choose.
+/// Returns a cell's text color. Explicit colors are preserved, as in other apps. They only need adjusting in
+/// the dark theme, where the background may differ from what the author chose.
 pub(super) fn text_color(shown: &DisplayCell, colors: &Colors) -> gdk::RGBA {
     let chosen = shown.color.as_ref().or(shown.error.then_some(&colors.error));
     let is_light = text_color_on(&colors.base) == gdk::RGBA::BLACK;

@@ -25,8 +25,8 @@ pub enum GridPart {
     Corner,
 }
 
-/// The part at a position in the widget. `scroll` is the scroll position in pixels. `None` if the sheet has
-/// no rows or columns.
+/// Returns the part of the grid at a position in the widget, or `None` if the sheet has no rows or columns.
+/// `scroll` is the scroll position in pixels.
 pub(super) fn part_at(model: &Model, x: f64, y: f64, scroll: (f64, f64)) -> Option<GridPart> {
     let header = model.header_width();
     let (inside_x, inside_y) = model.to_sheet_coords(x, y, scroll);

@@ -18,7 +18,7 @@ use crate::sheet::axis::Axis;
 use crate::sheet::selection::{Position, Selection};
 
 type OnEvent = Box<dyn Fn(&super::Grid, GridEvent)>;
-type OnPoint = Box<dyn Fn(Selection) -> bool>;
+type PointCallback = Box<dyn Fn(Selection) -> bool>;
 
 /// Minimum number of rows and columns that the scrollbars span.
 const SPANNED_MIN: Position = Position { row: 100, col: 26 };
@@ -30,10 +30,10 @@ pub struct Grid {
     pub(super) model: RefCell<Model>,
     pub(super) layouts: RefCell<LayoutCache>,
     pub(super) on_event: RefCell<Option<OnEvent>>,
-    pub(super) point: RefCell<Option<OnPoint>>,
+    pub(super) point: RefCell<Option<PointCallback>>,
     pub(super) drag: RefCell<input::Drag>,
-    /// The farthest point (x, y) visible since the last selection, in pixels. The scrollbars extend only this
-    /// far, because a sheet is much larger than its used range.
+    /// The farthest point (x, y) scrolled into view since the selection last changed, in pixels. The
+    /// scrollbars extend only this far, because a sheet is much larger than its used range.
     reached: Cell<(f64, f64)>,
     seen: RefCell<(Range<usize>, Range<usize>)>,
     #[property(name = "hadjustment", get, set = Self::set_horizontal, override_interface = gtk::Scrollable)]

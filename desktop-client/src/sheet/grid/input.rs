@@ -20,9 +20,9 @@ pub(super) enum Drag {
     /// No drag is in progress.
     #[default]
     None,
-    /// Selects cells, starting at the pressed one.
+    /// Selects cells, starting at the cell where the drag began.
     Select,
-    /// Points at cells for a formula, starting at this one.
+    /// Selects a range to reference in a formula, starting at the given cell.
     Point(Position),
     /// Drags the fill handle.
     Fill,
@@ -34,7 +34,7 @@ pub(super) enum Drag {
     Resize(GridPart, f64),
 }
 
-/// Maximum number of selected ranges besides the last one.
+/// Maximum number of additional ranges in a multi-range selection.
 const RANGES_MAX: usize = shared::limits::CHART_SERIES_MAX;
 /// Minimum row or column size when resizing by drag, in pixels.
 const LINE_MIN: f64 = 8.0;
@@ -150,7 +150,7 @@ fn part(grid: &Grid, x: f64, y: f64) -> Option<GridPart> {
     grid.read(|model| part_at(model, x, y, scroll))
 }
 
-/// The selection after a click on a part: a cell, or whole rows or columns.
+/// Returns the selection that results from clicking a part of the grid: a cell, or entire rows or columns.
 fn selection_of(model: &Model, part: GridPart) -> Option<Selection> {
     let last = Position { row: model.rows.count().checked_sub(1)?, col: model.cols.count().checked_sub(1)? };
     Some(match part {
@@ -210,7 +210,8 @@ fn on_click(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
     }
 }
 
-/// On Ctrl+click, keeps the ranges selected `before`, or opens the link if the cell has one.
+/// Handles Ctrl+click. Opens the cell's link if it has one, and otherwise keeps the ranges in `before`
+/// selected.
 fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part: Option<GridPart>) {
     let link = grid.read(|model| {
         if let Some(GridPart::Cell(at)) = part {
@@ -229,7 +230,7 @@ fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part:
     }
 }
 
-/// Starts the action for a press on a handle. Returns false if there is no handle.
+/// Starts the action of the handle under the pointer. Returns false if the pointer is not on a handle.
 fn try_grab_handle(grid: &Grid, part: Option<GridPart>, count: i32, shift: bool, x: f64, y: f64) -> bool {
     let scroll = grid.imp().scroll();
     let event = match part {
@@ -271,7 +272,7 @@ fn end_drag(grid: &Grid, copies: bool) {
         (Drag::Fill, Some(into), _) => DimensionEvent::FillTo { into, copies },
         (Drag::Move(_), _, Some((axis, to))) => DimensionEvent::MoveTo(axis, to),
         (Drag::Move(header), _, None) => {
-            // It was a click.
+            // Treat this as a click rather than a drag.
             if let Some(selection) = grid.read(|model| selection_of(model, header)) {
                 select_without_scrolling(grid, selection);
             }
@@ -282,7 +283,7 @@ fn end_drag(grid: &Grid, copies: bool) {
     grid.imp().report(GridEvent::Dimension(event));
 }
 
-/// Returns true if the formula being typed accepts these cells.
+/// Tries to insert a reference to these cells into the formula being typed. Returns true on success.
 fn try_point(grid: &Grid, at: Selection) -> bool {
     grid.imp().point.borrow().as_ref().is_some_and(|take| take(at))
 }
@@ -377,7 +378,7 @@ fn handle_format_key(grid: &Grid, key: Key, code: u32, modifiers: ModifierType) 
     event.map(|event| grid.imp().report(GridEvent::Tool(event))).is_some()
 }
 
-/// Handles a key. Returns false if it has no meaning here.
+/// Handles a key press. Returns false if the key was not handled.
 fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     let control = modifiers.contains(ModifierType::CONTROL_MASK);
     let shift = modifiers.contains(ModifierType::SHIFT_MASK);
@@ -443,7 +444,7 @@ fn pass_to_editor(grid: &Grid, keys: &gtk::EventControllerKey) -> bool {
     true
 }
 
-/// Selects all cells or, with Space, the entire selected rows (Shift) or columns (Ctrl).
+/// Selects all cells, or expands the selection to entire rows (Shift+Space) or columns (Ctrl+Space).
 fn expand_selection(model: &Model, key: Key, control: bool) -> Selection {
     let (rows, cols) = (model.selection.rows(), model.selection.cols());
     let last = (model.rows.count().saturating_sub(1), model.cols.count().saturating_sub(1));
@@ -456,7 +457,7 @@ fn expand_selection(model: &Model, key: Key, control: bool) -> Selection {
     Selection { active: at(from), extent: at(to) }
 }
 
-/// Opens the menu for the active cell, at its bottom corner, or for the selected rows or columns.
+/// Opens the context menu for the selected rows or columns, or for the active cell at its bottom corner.
 fn menu(grid: &Grid) -> GridEvent {
     let (at, part) = (grid.read(|model| model.selection.active), decorations::menu_part(grid));
     if part == GridPart::Cell(at) {
@@ -501,7 +502,7 @@ fn page_rows(grid: &Grid, extend: bool, way: f64) -> usize {
     })
 }
 
-/// The selection after a key. `None` if the key does not move it.
+/// Returns the new selection after a key press, or `None` if the key does not move the selection.
 fn selection_after_key(grid: &Grid, key: Key, control: bool, shift: bool) -> Option<Selection> {
     if key == Key::Home {
         return Some(grid.read(|model| {
@@ -523,7 +524,8 @@ fn selection_after_key(grid: &Grid, key: Key, control: bool, shift: bool) -> Opt
     }))
 }
 
-/// Moves a selection past hidden rows or columns. It stays put if all remaining ones are hidden.
+/// Moves a selection past hidden rows or columns. The selection is unchanged if all remaining rows or columns
+/// are hidden.
 pub(super) fn skip_hidden(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Selection {
     let is_hidden = |selection: &Selection| {
         let at = if extend { selection.extent } else { selection.active };

@@ -1,6 +1,6 @@
 //! The grid: a custom-drawn widget that shows cells, headers and selections, and reports user actions.
 //!
-//! The grid knows nothing about the document. Its owner supplies [`DisplayCell`] cells and handles
+//! The grid is independent of the document. Its owner supplies [`DisplayCell`] values and handles
 //! [`GridEvent`]s.
 //!
 //! # Layout
@@ -9,7 +9,7 @@
 //! - [`hit`]: finds the part of the grid at a pixel. [`panes`]: frozen rows and columns.
 //! - [`decorations`]: filter buttons, the fill handle, row and column moves, and their events.
 //! - [`layouts`]: text layouts, cached across frames.
-//! - [`draw`]: one frame. [`borders`]: its merged cells and borders.
+//! - [`draw`]: renders a frame. [`borders`]: draws merged cells and borders.
 //! - [`input`]: keys, clicks and drags as events.
 //! - [`imp`]: the GObject.
 
@@ -42,8 +42,8 @@ use super::tools::ToolEvent;
 pub enum GridEvent {
     /// The selection changed.
     Selected(Selection),
-    /// Starts editing the active cell. The text replaces its content; with `None` the existing content is
-    /// edited.
+    /// Starts editing the active cell. If text is given, it replaces the cell's content. With `None`, the
+    /// existing content is edited.
     Edit(Option<String>),
     /// Jumps to the edge of the data block, like Ctrl+arrow in other spreadsheets.
     Jump {
@@ -54,7 +54,7 @@ pub enum GridEvent {
     },
     /// Moves to the last used column, or to the last used cell of the sheet.
     End {
-        /// True if the row changes too.
+        /// True to also move to the last used row.
         last_row: bool,
         /// True if the selection is extended.
         extend: bool,
@@ -69,7 +69,7 @@ pub enum GridEvent {
     Tool(ToolEvent),
     /// Copies the selected cells to the clipboard.
     Copy {
-        /// True if pasting moves the cells.
+        /// True to cut, so that pasting moves the cells.
         cut: bool,
     },
     /// Pastes the clipboard into the selected cells.
@@ -78,9 +78,9 @@ pub enum GridEvent {
     Undo,
     /// Redoes the last undone edit.
     Redo,
-    /// Resizes a column or row to this many pixels, from dragging its border.
+    /// Resizes a column or row to the given size in pixels. Sent when the user drags its border.
     Resize(GridPart, f64),
-    /// Opens this part's context menu at (x, y) in the widget.
+    /// Opens the context menu for a part of the grid at (x, y) in widget coordinates.
     Menu(GridPart, f64, f64),
     /// The visible rows or columns changed.
     Viewport,
@@ -121,8 +121,8 @@ impl Grid {
         self.imp().on_event.replace(Some(Box::new(on_event)));
     }
 
-    /// Offers every click or drag on cells to `take` first. If it returns true, the formula being typed
-    /// consumed it and it has no other effect.
+    /// Passes every click or drag on cells to `take` first. If `take` returns true, the event was consumed by
+    /// the formula being typed and the grid ignores it.
     pub fn connect_point(&self, take: impl Fn(Selection) -> bool + 'static) {
         self.imp().point.replace(Some(Box::new(take)));
     }
@@ -152,7 +152,8 @@ impl Grid {
         self.imp().reveal(at);
     }
 
-    /// Scrolls along with rows or columns that have shifted. A grid at the start of the sheet stays there.
+    /// Adjusts the scroll position to compensate for shifted rows or columns, unless the grid is scrolled to
+    /// the start of the sheet.
     pub fn follow_shift(&self, axis: rustidocs_sheet::Axis, pixels: f64) {
         self.imp().follow_shift(axis, pixels);
     }
@@ -189,7 +190,7 @@ impl Grid {
         let active = self.read(|model| model.selection.active);
         let (left, top, width, height) = self.cell_area(active);
         let (from, to) = (left + width - ARROW_WIDTH, left + width);
-        // Headers and frozen panes may cover it.
+        // Headers and frozen panes may cover the arrow.
         let first = self.pane_start(active);
         self.read(|model| model.choosable)
             && (from.max(first.0)..to).contains(&x)

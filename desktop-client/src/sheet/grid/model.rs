@@ -99,7 +99,7 @@ pub struct PeerSelection {
     pub client: u64,
     /// The user's name.
     pub name: Rc<str>,
-    /// True while the name is shown. It covers cells, so it disappears after a delay.
+    /// True while the name label is visible. The label covers cells, so it is hidden after a delay.
     pub named: bool,
     /// The user's color.
     pub color: gdk::RGBA,
@@ -129,11 +129,11 @@ pub struct Model {
     pub(super) more: (Vec<Selection>, Position),
     /// True if gridlines are hidden.
     pub hides_grid: bool,
-    /// The cells that were last put into a formula by pointing.
+    /// The cells most recently selected as a formula reference in point mode.
     pub pointed: Option<Selection>,
-    /// The cells the open formula references, each with its color index.
+    /// The cells referenced by the formula being edited, each with its color index.
     pub referred: Vec<(Selection, usize)>,
-    /// The column where a run of Tabs began, and the cell the last one reached.
+    /// The column where a sequence of Tab presses started, and the cell where it ended.
     pub tabbed: Option<(usize, Position)>,
     /// The sheet's notes, as displayed.
     pub notes: BTreeMap<Position, Rc<str>>,
@@ -191,7 +191,7 @@ impl Model {
         if self.more.1 == self.selection.active { &self.more.0 } else { &[] }
     }
 
-    /// Leaves only [`Model::selection`] selected.
+    /// Deselects all ranges except [`Model::selection`].
     pub fn clear_extra_ranges(&mut self) {
         self.more.0.clear();
     }

@@ -9,7 +9,8 @@ use super::model::{HEADER_HEIGHT, Model};
 use crate::sheet::axis::Axis;
 use crate::sheet::selection::Position;
 
-/// Maximum fraction of the grid that frozen rows or columns can occupy. In a smaller window they scroll.
+/// Maximum fraction of the grid that frozen rows or columns can occupy. If they need more space, they scroll
+/// with the rest of the sheet.
 const FROZEN_SHARE_MAX: f64 = 0.75;
 
 /// A span of visible rows or columns, frozen or not.
@@ -25,7 +26,7 @@ pub(super) struct Pane {
 }
 
 impl Model {
-    /// The rows or the columns.
+    /// Returns the layout of the row or column axis.
     pub(crate) fn axis(&self, axis: sheet::Axis) -> &Axis {
         if axis == sheet::Axis::Row { &self.rows } else { &self.cols }
     }
@@ -68,7 +69,8 @@ impl Model {
         (if x < fixed.0 { x } else { x + scroll.0 }, if y < fixed.1 { y } else { y + scroll.1 })
     }
 
-    /// The row or column whose border is shown at `line`'s edge. Frozen ones cover scrolled ones.
+    /// Returns `line`, or the last frozen row or column if `line` is scrolled out of view behind the frozen
+    /// pane.
     pub(super) fn visible_border(&self, axis: sheet::Axis, line: usize, scroll: f64) -> usize {
         let (fixed, lines) = (self.fixed(axis), self.axis(axis));
         let is_hidden = fixed > 0 && line >= fixed && lines.offset(line + 1) <= lines.offset(fixed) + scroll;
@@ -81,7 +83,7 @@ impl Model {
         self.axis(axis).visible(scroll + fixed, (room - fixed).max(0.0))
     }
 
-    /// The panes of an axis. `start` is where the cells begin, and `room` their length.
+    /// Returns the panes along an axis. `start` is the offset of the cell area, and `room` is its length.
     pub(super) fn panes(&self, axis: sheet::Axis, scroll: f64, start: f64, room: f64) -> Vec<Pane> {
         let count = self.fixed(axis);
         let fixed = self.axis(axis).offset(count).min(room);

@@ -34,14 +34,14 @@ pub enum RuleRequest {
     Add {
         /// The condition.
         test: Test,
-        /// Its values.
+        /// The values that the condition compares against.
         values: Vec<String>,
         /// The cell color.
         shade: PaletteColor,
     },
 }
 
-/// The dynamic widgets.
+/// The dialog widgets that are updated while it is open.
 struct Dialog {
     list: gtk::ListBox,
     error: gtk::Label,
@@ -63,7 +63,8 @@ pub fn rule_items(workbook: &Workbook, sheet: &Sheet) -> Vec<RuleItem> {
     sheet.rules().iter().map(words).collect()
 }
 
-/// Opens the dialog. `ask` returns the new list, or `None` if a condition value is missing or invalid.
+/// Opens the dialog. `ask` handles each change and returns the updated rule list, or `None` if a condition
+/// value is missing or invalid.
 pub fn open(
     window: &gtk::Window,
     range: CellRange,

@@ -34,7 +34,7 @@ fn name(choice: Choice) -> &'static str {
 }
 
 impl Toolbar {
-    /// A list of entries. It scrolls if it is long.
+    /// Creates a list of menu entries that scrolls when it is long.
     pub(super) fn list(&self, entries: impl IntoIterator<Item = (String, ToolEvent)>) -> gtk::ScrolledWindow {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
         for (words, event) in entries {
@@ -173,7 +173,7 @@ impl Toolbar {
         list.upcast()
     }
 
-    /// Radio buttons for one property of the next border.
+    /// Creates radio buttons for one style property of the next border to be applied.
     fn line_choices(
         &self,
         columns: i32,

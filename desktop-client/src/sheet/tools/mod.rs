@@ -77,7 +77,7 @@ struct ToolbarInner {
     /// The state that the buttons show.
     shown: RefCell<ToolbarState>,
     locale: Cell<Locale>,
-    /// The line style for the next border.
+    /// The line style to use the next time a border is applied.
     border: RefCell<Border>,
     on_event: RefCell<Option<OnEvent>>,
 }
@@ -95,7 +95,7 @@ impl ToolEvent {
         let align = |align| Some(ToolEvent::Format(StyleChange::Align(Some(align))));
         match (key, modifiers.contains(ModifierType::SHIFT_MASK)) {
             (Key::u | Key::U, false) => Some(ToolEvent::Toggle(FontStyle::Underline)),
-            // Ctrl+K searches documents.
+            // Shift is required, because Ctrl+K is already used for document search.
             (Key::k | Key::K, true) => Some(ToolEvent::AskLink),
             (Key::backslash, _) => Some(ToolEvent::Format(StyleChange::Clear)),
             (Key::e | Key::E, true) => align(Align::Center),
@@ -152,7 +152,7 @@ impl Toolbar {
     }
 
     fn button(&self, control: Control) -> Option<gtk::Widget> {
-        // A control without an event is not implemented.
+        // A control that has no associated event is not implemented.
         self.0.event(control.id)?;
         let button: gtk::Button = match is_pressed(control.id, &self.0.shown.borrow()) {
             Some(_) => control.button::<gtk::ToggleButton>().upcast(),
@@ -213,7 +213,7 @@ impl Toolbar {
         *self.0.settings.borrow_mut() = Box::new(entries);
     }
 
-    /// Reflects the active cell's formatting.
+    /// Updates the buttons to reflect the active cell's formatting.
     pub fn show(&self, tools: ToolbarState, locale: Locale) {
         let parts = &self.0;
         for (id, button) in parts.buttons.borrow().iter() {
@@ -239,7 +239,7 @@ impl Toolbar {
         }
     }
 
-    /// Reports a button's event, computed at click time.
+    /// Connects a button so that clicking it emits an event. The event is determined at click time.
     fn connect(
         &self,
         button: &impl IsA<gtk::Button>,
@@ -324,7 +324,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shortcuts_match_other_spreadsheets() {
+    fn shortcuts_follow_spreadsheet_conventions() {
         let german = Locale::from_name("de_DE");
         let (control, shift) = (ModifierType::CONTROL_MASK, ModifierType::SHIFT_MASK);
         let key = |key, code, modifiers| ToolEvent::from_key(key, code, modifiers, &german);

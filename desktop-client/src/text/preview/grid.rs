@@ -1,7 +1,8 @@
 //! Lays out a table as a grid. Each pipe is widened to fill the free space around it.
 //!
-//! A text view cannot wrap cells side by side, so only one line of a wrapped cell is real text: the one with
-//! the caret, or else the first. The others are hidden and drawn as decorations.
+//! A text view cannot wrap adjacent cells independently, so only one line of a wrapped cell is displayed as
+//! buffer text: the line with the caret, or the first line by default. The remaining lines are hidden and
+//! drawn as decorations.
 
 use std::ops::Range;
 
@@ -19,7 +20,8 @@ const CELL_PADDING: i32 = 12;
 const CELL_WIDTH_MIN: i32 = 36;
 
 impl Styler<'_> {
-    /// Styles a table. It shows its source if even its narrowest columns do not fit into `width` pixels.
+    /// Styles a table as a grid. Falls back to showing the source if the columns do not fit in `width` pixels
+    /// even at their minimum widths.
     pub(super) fn grid(&mut self, grid: &Grid, whole: &Range<usize>, width: i32) {
         let widest = |column: usize| {
             let rows = grid.rows.iter().enumerate();
@@ -52,7 +54,7 @@ impl Styler<'_> {
                         self.ornaments.push(Decoration::CellLine(line));
                         continue;
                     }
-                    // Pango spaces a character on both sides, but not at the start of a line.
+                    // Pango adds letter spacing on both sides of a character, except at the start of a line.
                     let room = (start - x - pipe_width) * if column == 0 { 2 } else { 1 };
                     self.add(TagStyle::Hidden, &(read..*pipe));
                     self.add(TagStyle::Blank, &(*pipe..pipe + 1));
@@ -104,7 +106,7 @@ impl Styler<'_> {
         lines
     }
 
-    /// Lays out a custom-drawn line, with its part of the selection.
+    /// Lays out a custom-drawn line, highlighting any selected text in it.
     fn line_layout(&self, line: &Range<usize>, is_header: bool) -> pango::Layout {
         let [one, other] = self.carets.map(|at| at.clamp(line.start, line.end) - line.start);
         let looks = self
@@ -115,13 +117,13 @@ impl Styler<'_> {
     }
 
     fn width(&self, text: &Range<usize>, is_header: bool) -> i32 {
-        // Delimiters show at the caret, so the source alone does not determine the width.
+        // Delimiters are revealed at the caret, so the width does not depend on the source text alone.
         let key = (self.passage.source[text.clone()].to_owned(), self.styles_of(text, is_header));
         let mut widths = self.preview.widths.borrow_mut();
         *widths.entry(key).or_insert_with_key(|(text, looks)| self.measure(text, looks.clone()))
     }
 
-    /// Returns the formatting for part of a row, in bytes from its start.
+    /// Returns the formatting for part of a row, with byte offsets relative to the start of that part.
     fn styles_of(&self, text: &Range<usize>, is_header: bool) -> StyleRanges {
         let row = self.passage.source[..text.start].rfind('\n').map_or(0, |end| end + 1);
         let in_row = &self.spans[self.spans.partition_point(|it| it.range.start <= row)..];
@@ -136,7 +138,7 @@ impl Styler<'_> {
     }
 }
 
-/// Returns the borders of columns whose contents have these widths. The widest ones are narrowed to fit.
+/// Computes the column boundaries for the given content widths. The widest columns are narrowed to fit.
 fn fit_columns(contents: &[i32], width: i32) -> Option<Vec<i32>> {
     let widths = |limit: i32| contents.iter().map(move |content| limit.min(*content) + 2 * CELL_PADDING);
     let limit = (CELL_WIDTH_MIN..width).rev().find(|limit| widths(*limit).sum::<i32>() <= width)?;

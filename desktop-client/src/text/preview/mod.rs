@@ -61,7 +61,7 @@ pub(super) struct Preview {
     is_planned: Cell<bool>,
     /// True while the mouse button is down. Revealing markup now would shift the text under the pointer.
     is_held: Cell<bool>,
-    /// The selection ends at which markup is revealed, in characters.
+    /// The character offsets of both ends of the selection, where markup is revealed.
     carets: Cell<[i32; 2]>,
     /// The view state the tags were computed for. `None` after an edit.
     styled: RefCell<Option<ViewState>>,
@@ -151,8 +151,8 @@ impl Preview {
         }
     }
 
-    /// Toggles a task, follows a table of contents entry, enters a table cell, or opens a link with Ctrl.
-    /// Returns false if there is none at this point.
+    /// Handles a click: toggles a task, follows a table of contents entry, enters a table cell, or opens a
+    /// link (with Ctrl). Returns false if there is nothing clickable at this point.
     fn click(&self, x: f64, y: f64, modifiers: gdk::ModifierType) -> bool {
         let (x, y) = self.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
         let task = task_at(&self.view.decorations().borrow(), self.view.upcast_ref(), x, y);
@@ -206,7 +206,7 @@ impl Preview {
         });
     }
 
-    /// Styles now, unless the tags are up to date.
+    /// Restyles the text immediately, unless the tags are up to date.
     pub(super) fn update(&self) {
         let (view, buffer) = (&self.view, self.view.buffer());
         let caret = buffer.iter_at_mark(&buffer.get_insert());
@@ -231,7 +231,8 @@ impl Preview {
                 self.figures.invalidate_layouts();
             }
             self.figures.clear_nearby();
-            // The view is about to scroll to a caret that jumped. It needs the final heights of those lines.
+            // The caret has jumped and the view is about to scroll to it, which requires the final heights of
+            // the lines around the caret.
             if old.is_some() && before != scene.carets && !scene.chars.contains(&caret.offset()) {
                 self.style(&scene, around(caret, lines, lines));
             }

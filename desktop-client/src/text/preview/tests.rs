@@ -1,4 +1,4 @@
-//! A view with its preview, measured as rendered.
+//! Tests that measure the rendered live preview.
 
 use rustidocs_document::DocumentKind;
 

@@ -1,6 +1,7 @@
 //! Prints a text document or exports it as PDF, using Pango and cairo. All lengths are in points.
 //!
-//! `strips` splits the text into one-line strips. Each page holds as many as fit.
+//! `strips` splits the text into horizontal strips that are one line tall. Each page is filled with as many
+//! strips as fit.
 
 mod strips;
 
@@ -161,7 +162,8 @@ impl PrintJob {
                 let scale = (width * PIXELS_PER_POINT_MAX / picture.size[0] as f64).min(1.0);
                 let size = picture.size.map(|pixels| (pixels as f64 * scale).ceil() as i32);
                 let Some(pixels) = decode_image(bytes, size) else { return Ok(()) };
-                // A photo may have a rotated orientation. It keeps its aspect ratio within its box.
+                // Apply the photo's embedded orientation, and preserve its aspect ratio within the bounding
+                // box.
                 let pixels = pixels.apply_embedded_orientation().unwrap_or(pixels);
                 let scale = (width / f64::from(pixels.width())).min(height / f64::from(pixels.height()));
                 cairo.translate(*x, *y);

@@ -1,4 +1,5 @@
-//! Typesets paragraphs and tables as strips: full-width pieces between which a page can break.
+//! Typesets paragraphs and tables as strips. A strip is a full-width horizontal slice, and page breaks only
+//! occur between strips.
 
 use std::sync::Arc;
 
@@ -33,13 +34,13 @@ const HAIR: f64 = 0.5;
 #[derive(Default)]
 pub(super) struct Strip {
     pub(super) height: f64,
-    /// Its content, back to front. Positions are relative to its top-left corner.
+    /// The strip's elements in drawing order. Positions are relative to the strip's top-left corner.
     pub(super) marks: Vec<StripElement>,
-    /// True to avoid a page break after it.
+    /// True to avoid a page break after this strip.
     pub(super) keeps_next: bool,
-    /// The heading that begins here.
+    /// The index of the heading that starts in this strip.
     pub(super) heading: Option<usize>,
-    /// The heading whose page number it shows.
+    /// For a table of contents entry, the index of the heading whose page number is shown.
     pub(super) leads_to: Option<usize>,
 }
 
@@ -73,7 +74,7 @@ pub(super) struct Typesetter<'t> {
     pub(super) height: f64,
 }
 
-/// The position and style of a sequence of runs.
+/// The position and style of a sequence of text runs.
 #[derive(Clone, Copy)]
 struct Column {
     x: f64,
@@ -142,7 +143,7 @@ impl Typesetter<'_> {
         match *style {
             ParagraphStyle::Code => {
                 for Strip { marks, height, .. } in &mut strips {
-                    // Without the overlap, viewers show seams between the lines.
+                    // Without this overlap, PDF viewers show thin gaps between the lines.
                     let area = Area { x: indent, y: 0.0, width: self.width - indent, height: *height + HAIR };
                     marks.insert(0, StripElement::Fill(area, SHADE));
                 }
@@ -178,7 +179,8 @@ impl Typesetter<'_> {
         StripElement::Line { layout, index: 0, x, baseline }
     }
 
-    /// A row gets one strip per line of its longest cell, so even a row taller than a page fits.
+    /// Typesets a table. Each row has one strip per line of its tallest cell, so a row taller than a page can
+    /// be split across pages.
     fn table(&self, alignments: &[Alignment], rows: &[Vec<Vec<FlowRun>>], out: &mut Vec<Strip>) {
         let style = |row: usize| {
             if row == 0 {
@@ -230,7 +232,7 @@ impl Typesetter<'_> {
         out.push(Strip { height: 1.5 * GAP, ..Strip::default() });
     }
 
-    /// Returns at least one strip. Each image gets its own.
+    /// Typesets text runs as one or more strips. Each image is placed in a separate strip.
     fn runs(&self, runs: &[FlowRun], column: Column) -> Vec<Strip> {
         let mut strips = Vec::new();
         for part in runs.split_inclusive(|run| matches!(run.content, Inline::Picture { .. })) {
@@ -354,8 +356,8 @@ impl Typesetter<'_> {
 /// A link's start byte, exclusive end byte, and URL.
 type LinkSpan = ([i32; 2], Arc<str>);
 
-/// Distributes a width among columns. Narrow ones get their preferred width, and the others split the rest
-/// equally.
+/// Distributes the available width among columns. Narrow columns keep their preferred width, and the
+/// remaining columns share the rest equally.
 fn distribute_width(wishes: &[f64], width: f64) -> Vec<f64> {
     let (mut sorted, mut rest) = (wishes.to_vec(), width);
     sorted.sort_by(f64::total_cmp);

@@ -11,7 +11,7 @@ const LANGUAGES_MAX: usize = 3;
 /// Maximum number of suggestions per word.
 const SUGGESTIONS_MAX: usize = 6;
 
-/// One dictionary for each language that has one.
+/// The loaded dictionaries, at most one per language.
 pub(super) struct Dictionaries(Vec<Dictionary>);
 
 impl Dictionaries {
@@ -39,7 +39,7 @@ impl Dictionaries {
         Dictionaries(chosen.filter_map(read).take(LANGUAGES_MAX).collect())
     }
 
-    /// Returns true if there are dictionaries, and none has the word.
+    /// Returns true if the word is not in any dictionary. Returns false if no dictionaries are loaded.
     pub(super) fn is_misspelled(&self, word: &str) -> bool {
         !self.0.is_empty() && !self.0.iter().any(|dictionary| dictionary.check(word))
     }
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accepts_words_from_any_user_language() {
+    fn accepts_words_in_any_of_the_users_languages() {
         let folder = TestDir::new("dictionaries");
         for (name, aff, dic) in [
             ("en_GB", "SET UTF-8", &b"1\ncolour"[..]),

@@ -28,7 +28,7 @@ mod words;
 
 use dictionaries::Dictionaries;
 
-/// Minimum interval between checks, so typing never waits for one.
+/// Minimum interval between spell checks, so that they do not slow down typing.
 const CHECK_WAIT: Duration = Duration::from_millis(300);
 
 /// Lines checked above and below the viewport.
@@ -37,7 +37,7 @@ const MARGIN_LINES: i32 = 10;
 /// The key for the user's personal dictionary, which has one word per line.
 const OWN_WORDS: &str = "words";
 
-/// Loaded once, for the first text document.
+/// The dictionaries, loaded once when the first text document is opened.
 static DICTIONARIES: OnceLock<Dictionaries> = OnceLock::new();
 
 /// The spell checker for one view.
@@ -47,12 +47,12 @@ pub(super) struct SpellChecker {
     tags: Tags,
     /// The spelling section of the context menu.
     menu: gio::Menu,
-    /// The word the menu is for. Marks track remote edits while the menu is open.
+    /// The word that the context menu was opened on. Marks keep its position valid across remote edits.
     offered: RefCell<Option<(String, gtk::TextMark)>>,
     own_words: RefCell<BTreeSet<String>>,
     /// False for source code.
     is_prose: Cell<bool>,
-    /// True from an edit until the user moves the caret.
+    /// Set on each edit and cleared when the user moves the caret.
     is_typing: Cell<bool>,
     is_planned: Cell<bool>,
 }
@@ -129,7 +129,7 @@ impl SpellChecker {
         }
         self.view.set_extra_menu(Some(&whole));
 
-        // Both run before the view opens its menu.
+        // Use the capture phase so that both handlers run before the view opens its context menu.
         let phase = gtk::PropagationPhase::Capture;
         let click =
             gtk::GestureClick::builder().button(gdk::BUTTON_SECONDARY).propagation_phase(phase).build();
@@ -208,7 +208,7 @@ impl SpellChecker {
         self.offered.replace(Some((word, buffer.create_mark(None, &start, false))));
     }
 
-    /// Replaces the menu's word, unless someone has since changed it.
+    /// Replaces the word that the context menu was opened on, unless it has been edited since.
     fn replace(&self, better: &str) {
         let Some((word, mark)) = self.offered.borrow().clone() else { return };
         let start = self.view.buffer().iter_at_mark(&mark).offset();

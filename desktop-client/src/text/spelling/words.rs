@@ -7,10 +7,10 @@ use rustidocs_markdown::{SpanKind, spans};
 /// Maximum length of a checked word, in bytes. Suggestions for longer ones would be too slow.
 const WORD_BYTES_MAX: usize = 64;
 
-/// Characters that join letters into a non-word, such as `main.rs`, `a@b` or `$x_i$`.
+/// Characters that join letters into tokens that are not words, such as `main.rs`, `a@b` or `$x_i$`.
 const JOINING: &str = "'’.:-_/\\@$<>^#=&{}`";
 
-/// The subset that also appears before and after words.
+/// The characters in [`JOINING`] that also appear as punctuation before or after ordinary words.
 const AROUND: [char; 6] = ['\'', '’', '.', ':', '-', '_'];
 
 /// Returns the byte ranges of the words in `part`, which starts and ends at word boundaries.
@@ -22,7 +22,7 @@ pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
             chunk.split(|it: char| !(it.is_alphanumeric() || is_accent(it) || JOINING.contains(it)))
         })
         .map(|token| token.trim_matches(AROUND));
-    // From U+2E80 on, scripts have no spaces between their words.
+    // Scripts at U+2E80 and above do not separate words with spaces.
     let is_letter = |it: char| (it.is_alphabetic() && it < '\u{2E80}') || "'’-".contains(it);
     (tokens.filter(|token| token.chars().all(is_letter)).flat_map(|token| token.split('-')))
         // Capitals inside a word indicate an abbreviation or product name.
@@ -36,7 +36,7 @@ pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
         .collect()
 }
 
-/// The parts of a chunk before and after its URL.
+/// Returns the text before and after any URL in a chunk.
 fn without_addresses(chunk: &str) -> [&str; 2] {
     if let Some((words, rest)) = chunk.split_once("](") {
         let rest = rest.rsplit_once(')').map_or("", |(_, rest)| rest);

@@ -21,7 +21,7 @@ use crate::ui::panel::{format_date_time, name_of};
 pub(super) struct Card {
     pub(super) thread: Thread,
     pub(super) place: Option<CommentLocation>,
-    /// True if it has an unsaved command.
+    /// True if the thread has a command that has not been saved yet.
     pub(super) is_waiting: bool,
     pub(super) is_active: bool,
     pub(super) role: AccessRole,
@@ -77,7 +77,7 @@ impl CardView {
         self.root.set_class_active("current", card.is_active);
     }
 
-    /// Removes the card, and releases its composers for a later one.
+    /// Removes the card and detaches its [`Composer`] widgets so that another card can reuse them.
     pub(super) fn remove(self) {
         self.root.unparent();
         self.parts.iter().for_each(|(_, widget)| self.root.remove(widget));
@@ -112,7 +112,7 @@ impl Part {
 }
 
 impl Card {
-    /// The offset in the text. Other threads sort last.
+    /// Returns the thread's offset in the text. Threads without a text location sort last.
     pub(super) fn position(&self) -> usize {
         if let Some(CommentLocation::Text { at, .. }) = self.place { at } else { usize::MAX }
     }
@@ -261,7 +261,7 @@ fn options_button(items: Vec<(&'static str, Intent)>, act: &IntentHandler) -> gt
     more
 }
 
-/// Creates a button that shows the start of a quotation, and navigates to it.
+/// Creates a button that shows the beginning of the quoted text and navigates to that text when clicked.
 fn quote_button(thread: &str, quote: &str, act: &IntentHandler) -> gtk::Button {
     let words = quote.replace(char::is_control, " ");
     let label = wrapping_label(&words, &[]);

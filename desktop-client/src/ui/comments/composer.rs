@@ -16,7 +16,7 @@ use crate::i18n::tr;
 use crate::ui::accessible::named;
 
 pub(super) struct Composer {
-    /// The thread as of when writing began. A new one has no comments.
+    /// A snapshot of the thread from when the user started writing. A new thread has no comments.
     pub(super) thread: Thread,
     edited: Option<Comment>,
     root: gtk::Box,
@@ -28,7 +28,7 @@ pub(super) struct Composer {
 }
 
 impl Composer {
-    /// Adds a comment to `thread`, or changes the `edited` one.
+    /// Creates a composer that adds a comment to `thread`, or edits an existing comment if `edited` is given.
     pub(super) fn new(
         thread: Thread,
         edited: Option<Comment>,

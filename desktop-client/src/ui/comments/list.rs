@@ -16,17 +16,17 @@ use crate::session::comments::PendingCommand;
 /// Number of threads shown initially and added by **Show More**. Each has many widgets.
 const PAGE: usize = 40;
 
-/// Lines farther away count as this many pixels away, because GTK stores margins in 16 bits.
+/// Distances to text lines are clamped to this many pixels, because GTK stores margins in 16 bits.
 const DISTANCE_MAX: i32 = 15_000;
 
-/// The top of the first card, and the index and height of the active one.
+/// The y coordinate of the first card, and the index and height of the active card.
 type Layout = (i32, Option<(usize, i32)>);
 
 pub(super) struct ThreadListView {
     root: gtk::Box,
     begin: gtk::Box,
     suggest: gtk::Button,
-    /// Filters: open, for this user, and closed.
+    /// The filter buttons: Unresolved, For you and Resolved.
     filters: [gtk::ToggleButton; 3],
     scroll: gtk::ScrolledWindow,
     content: gtk::Box,
@@ -37,7 +37,8 @@ pub(super) struct ThreadListView {
     limit: Rc<Cell<usize>>,
     shown: RefCell<Vec<CardView>>,
     refused: RefCell<Vec<PendingCommand>>,
-    /// The layout that the list last scrolled for. Until it changes, the user can scroll freely.
+    /// The layout at the time of the last automatic scroll. The user can scroll freely until the layout
+    /// changes.
     scrolled_for: Cell<Option<Layout>>,
     act: IntentHandler,
 }
@@ -148,8 +149,9 @@ impl ThreadListView {
         }
     }
 
-    /// Spaces the cards to match the lines of the page `beside` them. The list still scrolls, so displaced
-    /// cards stay reachable. While the user `is_writing`, the active card stays on screen.
+    /// Aligns each card with the line it refers to in the `beside` page. The list remains scrollable, so
+    /// cards pushed out of view can still be reached. If `is_writing` is true, the active card is kept on
+    /// screen.
     pub(super) fn align(&self, beside: Option<&dyn CommentTarget>, active: Option<&str>, is_writing: bool) {
         let beside = beside.filter(|_| self.filters[0].is_active() && self.refused.borrow().is_empty());
         let (shown, page, gap) = (self.shown.borrow(), self.scroll.height(), self.cards.spacing());

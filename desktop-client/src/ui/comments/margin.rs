@@ -1,14 +1,15 @@
-//! Positions cards beside their lines. The web app's `comments/margin.ts` does the same.
+//! Positions comment cards next to the lines they refer to. Mirrors `comments/margin.ts` in the web app.
 
 /// The space that a card needs, in pixels.
 pub(super) struct Slot {
-    /// The top of its line, unless the text is gone.
+    /// The y coordinate of the commented line, or `None` if the text was deleted.
     pub(super) line: Option<i32>,
     /// Includes the gap below the card.
     pub(super) height: i32,
 }
 
-/// Returns each card's top. The `active` card is level with its line, and the others make room.
+/// Returns the y coordinate of each card. The `active` card is aligned with its line, and the other cards are
+/// shifted to avoid overlap.
 pub(super) fn stack(slots: &[Slot], active: Option<usize>) -> Vec<i32> {
     let (mut tops, mut bottom) = (Vec::new(), None);
     for (index, slot) in slots.iter().enumerate() {
@@ -28,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cards_make_room_for_the_active_one_without_overlapping() {
+    fn cards_shift_around_active_card_without_overlapping() {
         let slots = [Some(10), Some(20), Some(30), Some(400), None].map(|line| Slot { line, height: 100 });
         assert_eq!(stack(&slots, None), [10, 110, 210, 400, 500]);
         assert_eq!(stack(&slots, Some(1)), [-80, 20, 120, 400, 500]);

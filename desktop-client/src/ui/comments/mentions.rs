@@ -71,7 +71,7 @@ fn complete(buffer: &gtk::TextBuffer, row: &gtk::ListBoxRow) {
     buffer.delete(&mut start, &mut end);
     buffer.insert_at_cursor(&format!("{} ", name.label()));
     buffer.end_user_action();
-    // The completed name may be the start of a longer one.
+    // The completed name may be a prefix of another name.
     list.inspect(|list| list.set_visible(false));
 }
 

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - `list`: the threads, each a `card`. `margin` positions them beside their lines.
+//! - `list`: the thread list, with one `card` per thread. `margin` aligns the cards with the commented lines.
 //! - `drafts`: the comments being written, each in a `composer`. `mentions` completes names.
 //! - `sync`: sends commands and fetches threads.
 
@@ -47,7 +47,8 @@ use list::ThreadListView;
 /// Interval for retrying unsent commands and failed reads.
 const RETRY_EVERY_S: u32 = 3;
 
-/// Idle time before anchors are resolved, so typing never waits for that.
+/// How long the user must be idle before comment anchors are resolved, so that resolving them does not slow
+/// down typing.
 const CALM: Duration = Duration::from_millis(400);
 
 const ICON: &str = "comment";
@@ -59,7 +60,7 @@ const WIDTH: i32 = 300;
 pub trait CommentTarget {
     /// Creates an anchor for the selected text or active cell.
     fn selection_anchor(&self) -> Option<CommentAnchor>;
-    /// Marks exactly these threads. Returns the location of each.
+    /// Highlights the given threads and clears all other highlights. Returns each thread's location.
     fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentLocation>>;
     /// Returns the id of a marked thread at the caret or the active cell.
     fn at_caret(&self) -> Option<String>;
@@ -80,7 +81,7 @@ pub trait CommentTarget {
 /// A user action in the panel.
 #[derive(Debug, Clone)]
 enum Intent {
-    /// Starts a comment, or a suggestion if true.
+    /// Starts a new comment, or a suggestion if the flag is true.
     Begin(bool),
     /// Navigates to the thread with this id.
     Reveal(String),
@@ -100,7 +101,7 @@ enum Intent {
     Redraw,
 }
 
-/// Handles the widgets' intents.
+/// A callback that handles an [`Intent`] from a widget.
 type IntentHandler = Rc<dyn Fn(Intent)>;
 
 /// The panel, and its button for the header.
@@ -117,9 +118,10 @@ pub struct Comments {
     /// The user's chosen name.
     name: RefCell<String>,
     calm: RefCell<Option<glib::SourceId>>,
-    /// `Some` while requests are in flight. True if another round must follow immediately.
+    /// `Some` while requests are in flight. The value is true if another sync must start as soon as they
+    /// finish.
     syncing: Cell<Option<bool>>,
-    /// The task that sends these requests.
+    /// The task that sends the sync requests.
     requests: Cell<Option<glib::JoinHandle<()>>>,
     notify: Box<dyn Fn(String)>,
     status_bar: StatusBar,
@@ -135,7 +137,7 @@ struct DocumentThreads {
     active: Option<String>,
     /// The thread at the caret as of the last check.
     at_caret: Option<String>,
-    /// False until a read succeeds, and after one has failed.
+    /// True if the most recent attempt to fetch the threads succeeded.
     is_current: bool,
     _watch: Option<Watch>,
 }
@@ -216,7 +218,7 @@ impl Comments {
         comments
     }
 
-    /// The pages with the panel.
+    /// Returns the widget that contains both the pages and the comments panel.
     pub fn widget(&self) -> &adw::Flap {
         &self.flap
     }
@@ -304,7 +306,7 @@ impl Comments {
         self.handle_intent(Intent::Begin(false));
     }
 
-    /// Runs an action such as `text.undo` in the focused field. Returns false if there is none.
+    /// Runs an action such as `text.undo` in the focused field. Returns false if no field has focus.
     pub fn try_activate(&self, action: &str) -> bool {
         let Some(composer) = self.drafts.focused() else { return false };
         composer.focused().inspect(|field| _ = field.activate_action(action, None)).is_some()
@@ -323,7 +325,7 @@ impl Comments {
         };
         let this = Rc::clone(self);
         relm4::spawn_local(async move {
-            // Without the list, a name can still be typed.
+            // If the member list cannot be loaded, the user can still type a name manually.
             let Ok::<Vec<TeamMember>, _>(members) = store.api.field("/members", "members").await else {
                 return;
             };
@@ -475,7 +477,7 @@ impl Comments {
         self.list.show(threads.into_iter().map(card).collect(), refused);
     }
 
-    /// Moves the Comment button and the cards to their lines.
+    /// Aligns the Comment button and the cards with the lines they refer to.
     fn align(&self) {
         let Some(open) = &*self.open.borrow() else { return };
         let page = self.flap.content().filter(|_| open.status.access.role >= AccessRole::Comment);

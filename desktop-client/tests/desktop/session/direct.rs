@@ -7,7 +7,8 @@ use rustidocs_runtime::time::{Duration, Instant};
 use super::SessionClient;
 use crate::backend::Backend;
 
-/// Snapshot timeout. The service writes one every 3 s after a change. The rest is slack for a loaded machine.
+/// Timeout for a snapshot to appear. The service writes one every 3 s after a change, and the extra time
+/// allows for a heavily loaded machine.
 const SNAPSHOT_WITHIN: Duration = Duration::from_secs(12);
 
 fn connect(backend: &Backend, user: &str, kind: &str, document: &str) -> SessionClient {
@@ -74,7 +75,8 @@ fn service_snapshots_direct_edits_even_after_restart() {
     assert!(saved.elapsed() < SNAPSHOT_WITHIN, "{:?}", saved.elapsed());
     drop(ana);
 
-    // The save request goes unanswered while the service is down. The session retries when it is back.
+    // The save request gets no response while the service is down. The session retries once the service has
+    // restarted.
     backend.service.kill();
     let mut ana = connect(&backend, "Ana", "text", "later");
     ana.insert(0, "two\n");

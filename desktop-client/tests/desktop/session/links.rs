@@ -1,4 +1,4 @@
-//! Links that are read-only, invalid or encrypted.
+//! Tests for read-only, invalid and HTTPS links.
 
 use std::process::Command;
 

@@ -103,7 +103,7 @@ impl SessionClient {
         self.handle.edit(update).expect("the session runs");
     }
 
-    /// The content of a cell as it was typed.
+    /// Returns a cell's raw input.
     fn cell(&self, cell: &str) -> String {
         let Position { row, col } = Position::from_a1(cell).expect("an address");
         let workbook = self.spreadsheet.workbook();

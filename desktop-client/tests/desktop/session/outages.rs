@@ -48,7 +48,7 @@ fn hidden_document_catches_up_when_shown() {
 }
 
 #[test]
-fn frozen_service_counts_as_offline() {
+fn session_goes_offline_when_service_is_unresponsive() {
     let backend = Backend::new();
     let mut ana = SessionClient::text(&backend, "Ana", "notes");
     ana.wait_saved();
@@ -72,7 +72,7 @@ fn unsaved_edits_survive_restart_and_sync_in_background() {
     ana.wait_saved();
     backend.service.kill();
     ana.wait_banner(OFFLINE);
-    // A session that starts now finds what a crash would leave behind.
+    // A session started at this point finds the same files as it would after a crash.
     SessionClient::text(&backend, "Ana", "notes").wait_text("saved ");
     ana.insert(6, "unsaved");
     ana.wait_label("7 unsaved changes");
@@ -190,7 +190,7 @@ fn reopening_reports_conflict_between_move_and_offline_formula() {
     ben.send_edit(moved);
     ben.wait_saved();
 
-    // Her formula is delivered while she works on something else.
+    // Ana's formula is synced in the background while she works on another document.
     let ana = SessionClient::text(&backend, "Ana", "other");
     backend.wait_csv("budget", "Sheet1", "moved\n\"\"\n0");
     drop(ana);

@@ -1,4 +1,4 @@
-//! Decides which service handles a request: the first to claim it.
+//! Decides which service instance handles a request. The first instance to claim the request wins.
 
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::Duration;

@@ -58,7 +58,8 @@ pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
 async fn try_claim(service: &Service, id: &str) -> bool {
     match claim(&service.client, id).await {
         Ok(ours) => ours,
-        // No service can claim it, so they all reply. Otherwise documents could not be deleted in this state.
+        // While the cluster is out of memory, no service can claim the request, so all of them handle it.
+        // Otherwise it would be impossible to delete documents in this state.
         Err(error) if error.is_out_of_memory() => true,
         Err(error) => {
             tracing::warn!(%error, request = id, "failed to claim a request");

@@ -37,8 +37,8 @@ pub async fn serve(replicas: Arc<Replicas>, mut subscription: Subscription) {
     while let Some(event) = subscription.next().await {
         let payload = match event {
             SubscriptionEvent::Message { payload, .. } => payload,
-            // Requests lost in a disconnect get no reply, so the client must retry. Link notifications may be
-            // lost too.
+            // Requests lost while disconnected receive no reply, so the client must retry. Notifications
+            // about share link changes may have been lost too.
             SubscriptionEvent::Resumed => {
                 replicas.service().auth.links_changed(None);
                 replicas.service().catalog.webhooks.reload();

@@ -110,12 +110,13 @@ pub enum ControlMessage {
         id: String,
         /// The reply channel.
         reply: Option<String>,
-        /// The reason.
+        /// The reason the request is invalid.
         why: String,
     },
     /// Another service deleted this document.
     Deleted(String),
-    /// Another service changed this document's permissions. If no document is given, any may be affected.
+    /// Another service changed this document's permissions. If no document is given, all documents may be
+    /// affected.
     Links(Option<String>),
     /// Another service added or removed a webhook.
     Webhooks,

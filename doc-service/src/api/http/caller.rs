@@ -35,7 +35,7 @@ impl FromRequestParts<Arc<Service>> for Caller {
         let ClientAddress(from) = ClientAddress::from_request_parts(parts, service).await?;
         let claims = service.auth.authenticate(bearer(&parts.headers), from).await?;
         if let Some(incoming) = parts.extensions.get::<Arc<InboundLimiter>>() {
-            // The request is served even if its connection gets no slot.
+            // Serve the request even if no slot for authenticated connections is available.
             let _ = incoming.admit(&claims);
         }
         Ok(Caller(claims))
@@ -56,8 +56,8 @@ impl<S: Sync> FromRequestParts<S> for ClientAddress {
     }
 }
 
-/// Records a request's source, and copies a browser's token into `Authorization`. Browsers send cookies from
-/// any page, so they count only for same-origin requests (`is_own`).
+/// Records a request's source and copies a browser's token into `Authorization`. Browsers attach cookies to
+/// requests from any site, so cookies are only accepted on same-origin requests (`is_own`).
 pub(super) fn identify(request: &mut Request, is_own: bool) {
     let headers = request.headers();
     if let Some(incoming) = request.extensions().get::<Arc<InboundLimiter>>() {

@@ -5,10 +5,10 @@
 //! |---|---|
 //! | none | the document list |
 //! | `document=ID` | the metadata and comments of a document |
-//! | `content=ID` | its content, for live ranges and charts |
+//! | `content=ID` | the content of a document, for live ranges and charts |
 //!
-//! The service sends the text `changed` once it is watching and after changes, with
-//! [heartbeats](shared::protocol::heartbeat) in between. The client sends nothing.
+//! The service sends the text message `changed` when the subscription starts and after changes, with
+//! [heartbeats](shared::protocol::heartbeat) in between. The client does not send any messages.
 
 use std::convert::Infallible;
 use std::pin::pin;
@@ -40,7 +40,8 @@ use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::runtime::outbox::CloseReason;
 
-/// Minimum time between two notifications. A list changes with every save, and costs more to read.
+/// Minimum interval between notifications. It is longer for the document list, which changes with every save
+/// and is more expensive to fetch.
 const DOCUMENT_PAUSE: Duration = Duration::from_secs(1);
 const LIST_PAUSE: Duration = Duration::from_secs(4);
 
@@ -57,7 +58,8 @@ const INCOMING_BYTES_MAX: usize = 125;
 pub(super) struct WatchQuery {
     document: Option<String>,
     content: Option<String>,
-    /// An alternative to the header, as for the other WebSockets.
+    /// The access token, as an alternative to the `Authorization` header. The other WebSocket endpoints
+    /// accept it too.
     token: Option<String>,
 }
 
@@ -65,7 +67,7 @@ struct Watcher {
     replicas: Arc<Replicas>,
     incoming: Arc<InboundLimiter>,
     token: Option<String>,
-    /// `None` for the list.
+    /// The document to watch, or `None` to watch the document list.
     document: Option<DocumentId>,
     is_content: bool,
 }

@@ -36,7 +36,7 @@ impl HttpError {
         HttpError(Problem::new(StatusCode::FORBIDDEN, "forbidden", words))
     }
 
-    /// 409: the state of the document or the service does not allow this.
+    /// 409: the request conflicts with the current state of the document or service.
     pub fn conflict(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::CONFLICT, "conflict", words))
     }

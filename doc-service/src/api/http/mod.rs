@@ -32,7 +32,7 @@ use axum::routing::{delete, get, patch, post, put};
 use axum::{Extension, Router};
 pub use caller::Caller;
 pub use error::HttpError;
-pub use query::NoQuery;
+pub use query::EmptyQuery;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX};
 
@@ -42,8 +42,8 @@ use crate::replica::Replicas;
 /// get their response immediately.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 
-/// Request timeout for file imports. Each step has its own limit. If this were shorter, a user could see a
-/// failure and find the document later anyway.
+/// Request timeout for file imports. Each step also has its own timeout. If this value were shorter, the
+/// request could report a failure even though the document ends up being created.
 const FILE_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Builds the service's router.

@@ -71,7 +71,8 @@ fn preflight() -> Response {
     (StatusCode::NO_CONTENT, headers).into_response()
 }
 
-/// Returns a header's value. A non-text value yields a name that matches nothing.
+/// Returns a header's value. A value that is not valid text is replaced by a placeholder that matches no host
+/// or origin.
 fn header_str<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or("?"))
 }

@@ -1,8 +1,8 @@
 //! Query strings. Unknown, repeated or invalid parameters are rejected, because the request would otherwise
 //! not do what the caller intended.
 //!
-//! Only the web app and its assets accept any query, since mail and chat apps add their own parameters to
-//! links.
+//! Only the web app and its assets accept arbitrary query strings, since email and chat apps append their own
+//! parameters to links.
 
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
@@ -13,12 +13,12 @@ use super::HttpError;
 /// Extractor for endpoints without query parameters. Rejects any non-empty query.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct NoQuery {}
+pub struct EmptyQuery {}
 
-impl<S: Sync> FromRequestParts<S> for NoQuery {
+impl<S: Sync> FromRequestParts<S> for EmptyQuery {
     type Rejection = HttpError;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<NoQuery, HttpError> {
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<EmptyQuery, HttpError> {
         Ok(Query::try_from_uri(&parts.uri)?.0)
     }
 }

@@ -1,4 +1,4 @@
-//! `/sheets/{ID}`: upgrades a request to the WebSocket behind the browser's spreadsheet view.
+//! `/sheets/{ID}`: upgrades a request to the WebSocket used by the web app's spreadsheet view.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ use crate::replica::Replicas;
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TokenQuery {
-    /// The token, as a browser cannot send headers with a WebSocket.
+    /// The access token. Passed in the query because browsers cannot set headers on WebSocket requests.
     token: Option<String>,
     /// `pulse=1`: enables heartbeats.
     #[serde(default)]

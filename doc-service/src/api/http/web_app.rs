@@ -27,7 +27,7 @@ mod files {
     include!(concat!(env!("OUT_DIR"), "/page_files.rs"));
 }
 
-/// A web app file. There are none in builds without the web app.
+/// An embedded web app file. Builds without the web app embed no files.
 pub struct EmbeddedFile {
     /// The name contains a content hash, so the file is immutable and the name doubles as its version.
     name: &'static str,
@@ -66,7 +66,8 @@ pub async fn page(State(service): State<Arc<Service>>, uri: Uri, headers: Header
         .into_response()
 }
 
-/// The relative path from a page to `/`. A proxy may mount the service under a prefix unknown to it.
+/// Returns the relative path from a page to `/`. The path must be relative because a proxy may mount the
+/// service under an arbitrary prefix.
 fn relative_root(path: &str) -> String {
     "../".repeat(path.matches('/').count().saturating_sub(1))
 }
@@ -86,12 +87,12 @@ pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Respo
 /// # Errors
 ///
 /// The service was built without the web app.
-pub async fn licenses(_: super::NoQuery, headers: HeaderMap) -> Result<Response, HttpError> {
+pub async fn licenses(_: super::EmptyQuery, headers: HeaderMap) -> Result<Response, HttpError> {
     serve_unversioned("licences-", &headers)
 }
 
-/// Serves the script that loads the web app offline. Its scope is limited to its own directory, so it is not
-/// under the assets.
+/// Serves the service worker that loads the web app offline. A service worker's scope is limited to its own
+/// directory, so it cannot be served from the assets directory.
 ///
 /// # Errors
 ///

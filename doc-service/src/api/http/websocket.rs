@@ -1,7 +1,8 @@
 //! `/ws/{ID}`: upgrades an HTTP request to a WebSocket that joins a room.
 //!
-//! Non-WebSocket requests are rejected with an HTTP error. Others get a close frame after the upgrade,
-//! because browsers hide the HTTP status and y-websocket would reconnect forever.
+//! Non-WebSocket requests are rejected with an HTTP error. WebSocket requests are instead rejected with a
+//! close frame after the upgrade, because browsers hide the HTTP status and y-websocket would reconnect
+//! forever.
 
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ use shared::names::DocumentId;
 
 use super::caller::{PROTOCOL, bearer};
 use super::query::Switch;
-use super::{HttpError, NoQuery};
+use super::{EmptyQuery, HttpError};
 use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::hocuspocus;
 use crate::api::sockets::incoming::InboundLimiter;
@@ -44,12 +45,12 @@ pub struct JoinQuery {
     /// `pulse=1`: enables heartbeats.
     #[serde(default)]
     pulse: Switch,
-    /// The token, as a browser cannot send headers with a WebSocket.
+    /// The access token. Passed in the query because browsers cannot set headers on WebSocket requests.
     token: Option<String>,
 }
 
-/// Upgrades to a WebSocket that joins the document's room. A missing document also gets a room, as
-/// y-websocket clients expect. It becomes a text document on first save.
+/// Upgrades to a WebSocket that joins the document's room. As y-websocket clients expect, a room is opened
+/// even if the document does not exist. In that case, a text document is created on the first save.
 ///
 /// # Errors
 ///
@@ -95,7 +96,7 @@ pub async fn upgrade(
 pub async fn hocuspocus(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
-    query: Result<NoQuery, HttpError>,
+    query: Result<EmptyQuery, HttpError>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
     let Ok(upgrade) = upgrade else {

@@ -26,7 +26,8 @@ pub struct ConnectionLimits {
     pub strangers: usize,
     /// Admitted connections.
     pub admitted: usize,
-    /// Admitted connections per user: the WebSocket quota, plus as many for HTTP.
+    /// Maximum number of admitted connections per user: the WebSocket quota plus an equal number of HTTP
+    /// connections.
     pub per_person: usize,
 }
 
@@ -41,7 +42,8 @@ pub struct Admission {
 struct State {
     /// The most recent connection id.
     last: u64,
-    /// Unauthenticated connections by network and id. Each sender evicts its connection.
+    /// Unauthenticated connections, keyed by network and id. Each value is a channel sender that is used to
+    /// evict the connection.
     strangers: BTreeMap<IpAddr, BTreeMap<u64, watch::Sender<bool>>>,
     stranger_count: usize,
     admitted: usize,
@@ -62,7 +64,7 @@ pub struct Ticket {
 #[derive(Debug)]
 enum Status {
     Stranger,
-    /// Counted against this holder, if tokens are required.
+    /// The connection is admitted. If tokens are required, it counts toward the given token holder's limit.
     Admitted(Option<String>),
 }
 
@@ -82,7 +84,8 @@ impl Admission {
         Admission { budget, state: Mutex::default() }
     }
 
-    /// Assigns a new connection an unauthenticated slot. Also returns whether another was evicted.
+    /// Assigns an unauthenticated slot to a new connection. Also returns whether another connection was
+    /// evicted to make room.
     pub fn register(self: &Arc<Self>, peer: IpAddr) -> (Ticket, bool) {
         let mut state = self.state.lock();
         let is_full = state.stranger_count >= self.budget.strangers;
@@ -137,7 +140,8 @@ impl Ticket {
     /// Admits an authenticated connection. It counts against the first user who uses it.
     ///
     /// # Errors
-    /// No slot is free, so it stays unauthenticated, or it was already evicted.
+    /// Fails if the connection was already evicted, or if no slot is free, in which case it stays
+    /// unauthenticated.
     pub fn admit(&self, holder: Option<String>) -> Result<(), CloseReason> {
         let mut status = self.status.lock();
         if matches!(*status, Status::Admitted(_)) {
@@ -158,7 +162,7 @@ impl Ticket {
         Ok(())
     }
 
-    /// Waits until the connection is evicted. That never happens to an admitted one.
+    /// Waits until the connection is evicted. Admitted connections are never evicted.
     pub async fn evicted(&self) {
         if self.evicted.clone().wait_for(|is_evicted| *is_evicted).await.is_err() {
             std::future::pending().await
@@ -176,7 +180,8 @@ impl Drop for Ticket {
     }
 }
 
-/// Returns the part of an address that a host cannot choose. An IPv6 host has a whole /64.
+/// Returns the network prefix that identifies a host. For IPv6 this is the /64, since a host can use any
+/// address within it.
 fn network(peer: IpAddr) -> IpAddr {
     match peer.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),

@@ -8,7 +8,7 @@ use parking_lot::RwLock;
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, sleep, timeout};
-use rustidocs_runtime::tls::pem::{BadPem, Identity};
+use rustidocs_runtime::tls::pem::{Identity, PemError};
 use rustidocs_runtime::tls::{ClientCertificates, ServerTls, Versions};
 use shared::limits::{TLS_FILES_LOOK_MS, TLS_HANDSHAKE_MS_MAX};
 
@@ -29,8 +29,8 @@ impl Certificate {
     /// Reads the files.
     ///
     /// # Errors
-    /// A file is unusable.
-    pub fn read(files: CertificateFiles) -> Result<Certificate, BadPem> {
+    /// The certificate or key file is unreadable or invalid.
+    pub fn read(files: CertificateFiles) -> Result<Certificate, PemError> {
         let identity = Identity::read(&files.certificate, &files.key)?;
         let tls = server(&identity)?;
         Ok(Certificate { files, present: RwLock::new((identity, tls)) })
@@ -67,7 +67,7 @@ impl Certificate {
     }
 
     /// Reads the files. Returns true if they have changed.
-    fn reload(&self) -> Result<bool, BadPem> {
+    fn reload(&self) -> Result<bool, PemError> {
         let identity = Identity::read(&self.files.certificate, &self.files.key)?;
         if identity == self.present.read().0 {
             return Ok(false);
@@ -78,6 +78,6 @@ impl Certificate {
     }
 }
 
-fn server(identity: &Identity) -> Result<ServerTls, BadPem> {
+fn server(identity: &Identity) -> Result<ServerTls, PemError> {
     ServerTls::new(identity, &ClientCertificates::Ignored, &Versions::default(), PROTOCOLS)
 }

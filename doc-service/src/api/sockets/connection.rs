@@ -1,7 +1,7 @@
-//! Sans-I/O state machine for a client connection: frames in, outputs out.
+//! A sans-I/O state machine for a client connection. It consumes frames and produces [`Output`] actions.
 //!
-//! It checks the size, format, permissions and rate of all client input. Rooms therefore only get valid
-//! requests, and checking one client does not delay others.
+//! The state machine checks the size, format, permissions and rate of all client input. Rooms therefore only
+//! receive valid requests, and validating one client's input does not delay other clients.
 //!
 //! A rejected edit closes the connection, because the client's later edits depend on it and would reach no
 //! one. Other rejected messages, such as awareness updates or unknown types, are just dropped. The client is
@@ -33,7 +33,8 @@ const IDLE_AFTER: Duration = Duration::from_secs(60);
 /// and pings do not count.
 pub(super) const REASSURE_EVERY: Duration = Duration::from_secs(15);
 
-/// Delay after a room query, as a multiple of its duration. Limits one client to a fifth of the room's time.
+/// The delay after a room query, as a multiple of the time the query took. This limits each client to a fifth
+/// of the room's processing time.
 const QUESTION_PAUSE_FACTOR: u32 = 4;
 
 /// Actions for the driver to perform, in order.
@@ -47,7 +48,7 @@ pub enum Output {
     Cut {
         /// One Yjs v1 update, not yet checked.
         update: Bytes,
-        /// True if it is a reply to sync step 1.
+        /// True if the update is a reply to sync step 1.
         is_answer: bool,
     },
     /// Queue this message for the client.
@@ -161,7 +162,7 @@ impl ConnectionState {
                 let known = StateVector::decode(vector).map_err(|bad| Rejection::client(&bad))?;
                 return Ok(Some(Output::Ask(RoomQuery::Missing(known))));
             }
-            // A Yjs client repeats all deletions in every reply. That is not an edit.
+            // A Yjs client includes all deletions in every sync reply, so they do not count as an edit.
             Ok(Message::SyncStep2(update)) if !self.permissions.write => {
                 let facts = validate(update).map_err(|bad| Rejection::client(&bad))?;
                 if facts.is_empty() {
@@ -180,7 +181,8 @@ impl ConnectionState {
             },
             Ok(Message::Update(update)) => match self.edit(update)? {
                 Some(edit) => RoomRequest::Edit(edit),
-                // Writers receive a count of their saved edits, which includes empty ones.
+                // Clients with write access are sent a count of their saved edits, and empty edits are
+                // included in that count.
                 None if self.permissions.write => RoomRequest::Edit(ValidatedEdit::default()),
                 None => return Ok(None),
             },
@@ -278,7 +280,7 @@ mod tests {
     const LETTER: &[u8] = &[1, 1, 1, 0, 4, 1, 7, b'c', b'o', b'n', b't', b'e', b'n', b't', 1, b'a', 0];
 
     #[test]
-    fn each_message_becomes_a_request() {
+    fn messages_are_converted_to_requests() {
         let vector: StateVector = [(1, 5)].into_iter().collect();
         assert_eq!(
             outputs(WRITER, &Message::SyncStep1(&vector.encode()).encode()),

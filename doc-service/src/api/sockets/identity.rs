@@ -1,8 +1,10 @@
-//! User identity in awareness states. A client writes its own state, so it could claim any name. If its token
-//! identifies it, the connection writes that into `user` before the state reaches the room.
+//! User identity in awareness states. Clients write their own state, so they could claim any name. If a
+//! client's token identifies the user, the connection writes that identity into `user` before the state
+//! reaches the room.
 //!
-//! - `user.name` is the token's name. Without one, the client chooses its name.
-//! - `user.id` is the token's `sub`. Without one, the field is removed, so an id always comes from a token.
+//! - `user.name` is the name from the token. If the token has no name, the client can choose one.
+//! - `user.id` is the token's `sub` claim. If the claim is missing, the field is removed, so an id always
+//!   comes from a token.
 
 use std::borrow::Cow;
 

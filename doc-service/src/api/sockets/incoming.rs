@@ -26,8 +26,8 @@ use super::admission::Ticket;
 use crate::auth::{AccessRole, Authorization, Claims, PermitPool, PoolPermit};
 use crate::runtime::outbox::CloseReason;
 
-/// Timeout for a large message, from when it gets its permit. The largest message takes this long at one
-/// megabit per second.
+/// Timeout for receiving a large message, measured from when its permit is acquired. This is how long a
+/// maximum-size message takes at one megabit per second.
 const PERMIT_TIME_MAX: Duration = Duration::from_secs(600);
 
 /// How far a large message can lag behind [`LONG_MESSAGE_BYTES_PER_SECOND_MIN`].
@@ -49,8 +49,8 @@ pub(super) fn limit_violation(error: &io::Error) -> Option<CloseReason> {
     error.get_ref()?.downcast_ref().cloned()
 }
 
-/// A connection's byte counters. Also holds its ticket, because a WebSocket outlives the HTTP connection it
-/// was upgraded from.
+/// A connection's byte counters. Also holds the connection's admission `Ticket`, because a WebSocket outlives
+/// the HTTP connection it was upgraded from.
 #[derive(Debug)]
 pub struct InboundLimiter {
     ticket: Ticket,
@@ -129,7 +129,8 @@ impl InboundLimiter {
         self.ticket.admit(claims.holder())
     }
 
-    /// Waits until the connection is evicted for a newer one. Only happens while unauthenticated.
+    /// Waits until the connection is evicted to make room for a newer one. Only unauthenticated connections
+    /// can be evicted.
     pub async fn evicted(&self) {
         self.ticket.evicted().await;
     }

@@ -19,7 +19,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::incoming::{InboundLimiter, PermitState};
 
-/// Grace period for a closed client to read the reason and stop sending.
+/// Grace period after closing a connection, during which the client can read the close reason and stop
+/// sending.
 const LINGER_MAX: Duration = Duration::from_secs(5);
 
 /// Timeout for a client that stops reading.
@@ -112,7 +113,7 @@ impl AsyncWrite for LingeringSocket {
 
 impl Drop for LingeringSocket {
     fn drop(&mut self) {
-        // During shutdown, there is no runtime to linger on.
+        // During shutdown, no runtime is available to run the lingering close.
         if let (Some(stream), Ok(_)) = (self.stream.take(), tokio::runtime::Handle::try_current()) {
             task::spawn(linger(stream, self.incoming.clone()));
         }
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn reading_client_receives_everything() {
+    async fn client_that_keeps_reading_receives_all_data() {
         let (mut server, mut client) = pair().await;
         let writing = task::spawn(async move { server.write_all(&vec![7; 16 << 20]).await });
         let mut all = Vec::new();

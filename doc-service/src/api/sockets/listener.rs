@@ -28,7 +28,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Serves connections until dropped, over TLS if there is a certificate. `files` is the process's open file
 /// limit.
 ///
-/// Dropping it closes all connections except WebSockets, which their rooms close.
+/// Dropping this future closes all connections except WebSockets, which are closed by their rooms.
 pub async fn serve(
     listener: TcpListener,
     certificate: Option<Arc<Certificate>>,
@@ -69,7 +69,8 @@ pub async fn serve(
 
 async fn accept(listener: &TcpListener) -> io::Result<(TcpStream, SocketAddr)> {
     let (socket, peer) = listener.accept().await?;
-    // Keystrokes are small messages that must not be delayed. If this fails, the client is gone.
+    // Keystrokes are small messages that must not be delayed. If setting the option fails, the client has
+    // already disconnected.
     let _ = socket.set_nodelay(true);
     Ok((socket, peer))
 }

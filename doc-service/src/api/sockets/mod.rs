@@ -6,9 +6,10 @@
 //!   `linger`: closes sockets. [`certificate`]: TLS.
 //! - [`admission`]: connection slots, and limits for unauthenticated clients.
 //! - [`socket`]: serves one WebSocket client. [`heartbeat`]: its heartbeats.
-//! - [`connection`]: its state machine: frames in, outputs out. `identity`: user names in awareness states.
+//! - [`connection`]: the per-client state machine, which turns frames into actions. `identity`: user names in
+//!   awareness states.
 //! - [`hocuspocus`]: HocuspocusProvider clients.
-//! - [`sheet`]: serves a browser's spreadsheet view.
+//! - [`sheet`]: serves the web app's spreadsheet view.
 //! - [`rate`]: per-client rate limiting.
 
 pub mod admission;

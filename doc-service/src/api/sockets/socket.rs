@@ -31,8 +31,8 @@ use crate::service::Service;
 /// Timeout for the client's reply to a close frame.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Minimum connection lifetime. Before 3.1, y-websocket reconnects 0.1 s after every close, even with a final
-/// code.
+/// Minimum connection lifetime. Before version 3.1, y-websocket reconnects 0.1 s after every close, even if
+/// the close code indicates a permanent error.
 const STAY_MIN: Duration = Duration::from_secs(2);
 
 /// Optional messages that only some clients understand. Enabled through query parameters.
@@ -46,7 +46,7 @@ pub struct ProtocolExtensions {
     pub pulse: HeartbeatMode,
 }
 
-/// Authorizes a WebSocket for a document. It then counts as authenticated.
+/// Authorizes a WebSocket for a document and marks the connection as authenticated.
 ///
 /// # Errors
 /// Permission is denied, or no slot is available.
@@ -62,7 +62,7 @@ pub async fn authorize(
     Ok(authorization)
 }
 
-/// Serves one client until it leaves or is closed.
+/// Serves one client until it disconnects or the service closes the connection.
 pub async fn serve(
     socket: WebSocket,
     incoming: &InboundLimiter,
@@ -106,7 +106,7 @@ pub async fn serve(
     }
 }
 
-/// Closes a client that requested something nonexistent, sending it the reason.
+/// Closes the connection of a client that requested a nonexistent resource, and sends it the reason.
 pub async fn reject(socket: WebSocket, service: &Service, reason: &CloseReason) {
     service.metrics.refused_total.inc();
     let (sink, stream) = socket.split();
@@ -132,8 +132,9 @@ impl ConnectedClient {
     ) -> Option<CloseReason> {
         let ConnectedClient { service, outbox, member, stream, sink } = self;
         let writing = write(service, outbox, sink, pulse);
-        // With many clients, this task wakes mostly to write. `FuturesUnordered` polls the reader only if it
-        // was woken itself. Each read clears a whole buffer, even if nothing has arrived.
+        // With many clients, this task is mostly woken to write. `FuturesUnordered` ensures that the reader
+        // is only polled when its own waker fires. This matters because each read attempt zeroes a whole
+        // buffer, even if no data has arrived.
         let reading = read(service, incoming, outbox, member, stream, authorization);
         let mut reading: FuturesUnordered<_> = [reading].into_iter().collect();
         tokio::select! {
@@ -262,9 +263,9 @@ async fn query_room(member: &Membership, question: RoomQuery, outbox: &Outbox) -
 
 /// Reasons to stop reading from a client.
 pub(super) enum StopReason {
-    /// The room is gone.
+    /// The room has shut down.
     RoomGone,
-    /// The client must be closed.
+    /// The client's connection must be closed.
     Close(CloseReason),
 }
 
@@ -375,7 +376,8 @@ pub(super) async fn split_message(message: Bytes) -> Box<dyn Iterator<Item = Byt
     let mut pieces = pieces.peekable();
     Box::new(std::iter::from_fn(move || {
         let piece = pieces.next()?;
-        // A reply to step 1 signals that everything has arrived, so only the last chunk is sent as one.
+        // A reply to sync step 1 tells the client that the sync is complete, so only the last chunk is sent
+        // as a reply.
         let message = match is_answer && pieces.peek().is_none() {
             true => protocol::Message::SyncStep2(&piece).encode(),
             false => protocol::Message::Update(&piece).encode(),

@@ -1,11 +1,12 @@
 //! The public keys that an identity provider or an application publishes as a JWKS (RFC 7517).
 //!
-//! One task refreshes them periodically, and when a token has an unknown key. Anyone can send such a token,
-//! so refreshes are rate limited. If one fails, the old keys are kept.
+//! A single task refreshes the keys periodically and whenever a token refers to an unknown key. Anyone can
+//! send a token with an unknown key, so refreshes are rate limited. If a refresh fails, the old keys are
+//! kept.
 //!
 //! # Layout
 //!
-//! - This file: the keys and their refresh schedule. `source`: their file or URL.
+//! - This file: the keys and their refresh schedule. `source`: loads the keys from a file or URL.
 
 mod source;
 
@@ -24,7 +25,7 @@ use super::public_key::PublicKey;
 /// Maximum refresh interval. A revoked key keeps working for this long.
 const READ_EVERY: Duration = Duration::from_secs(5 * 60);
 
-/// Cooldown after a refresh, however many tokens have unknown keys.
+/// Minimum interval between refreshes, regardless of how many tokens refer to unknown keys.
 const READ_PAUSE: Duration = Duration::from_secs(3);
 
 /// Timeout for one refresh.
@@ -57,7 +58,7 @@ struct NamedKey {
 }
 
 impl Jwks {
-    /// Loads the initial keys. The error message explains why there are none.
+    /// Loads the initial keys. If no keys can be loaded, the error message explains why.
     pub(super) async fn open(settings: JwksSettings) -> Result<Jwks, String> {
         let keys = read(&settings.source).await?;
         if keys.is_empty() {
@@ -96,7 +97,7 @@ impl Jwks {
     }
 }
 
-/// Loads the usable keys. A set may contain others, such as encryption keys.
+/// Loads the keys that can verify tokens. A JWKS may also contain other keys, such as encryption keys.
 async fn read(source: &JwksSource) -> Result<Vec<NamedKey>, String> {
     #[derive(Deserialize)]
     struct RawKeySet {

@@ -78,7 +78,7 @@ async fn refresh_is_rate_limited_and_keeps_keys_on_failure() {
     jwks.request_refresh().await;
     assert!(!has("old") && has("new"));
 
-    // No token triggers this refresh.
+    // This refresh is periodic rather than triggered by a token.
     publish(&path, &[]);
     sleep(READ_EVERY + READ_PAUSE).await;
     assert!(!has("new"));

@@ -24,10 +24,11 @@ const FORGET_MAX: Duration = Duration::from_secs(15);
 /// Maximum number of machines in an invitation. One live machine is enough.
 const SEEDS_MAX: usize = 3;
 
-/// Set of nodes removed as dead. A node that turns out to be alive finds itself listed there.
+/// Key of the set of nodes that were removed as dead. If one of them is actually alive, it uses this set to
+/// detect its removal.
 const REMOVED_KEY: &str = "docs:removed-nodes";
 
-/// The `replica-priority` of a node that is staying: the redis.conf default.
+/// The `replica-priority` of a node that is not leaving the cluster. This is the redis.conf default.
 const STAYING_PRIORITY: &str = "100";
 
 fn load_machine(data: &Path) -> Result<LocalMachine, Failure> {
@@ -51,7 +52,7 @@ pub(super) async fn invite(data: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Drains this machine and makes the others forget it.
+/// Drains this machine and removes it from the cluster.
 pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
     let machine = load_machine(data)?;
     let (own, name) = (machine.client(), &machine.name);
@@ -68,7 +69,7 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
         return Err("cannot remove the only machine in the cluster".into());
     }
     let (mut slots, mut moved_at, priority) = (usize::MAX, Instant::now(), LEAVING_PRIORITY.to_string());
-    // A restarted node loses this setting. An unresponsive one gets it in the next round.
+    // A node loses this setting when it restarts. Unresponsive nodes are retried in the next round.
     let tell = async |priority: &str| {
         for node in &own.seeds {
             let _told = own.query_node(node, &["CONFIG", "SET", "replica-priority", priority]).await;
@@ -116,8 +117,8 @@ async fn are_all_leaving(client: &ClientConfig, nodes: impl Iterator<Item = &Nod
     true
 }
 
-/// Waits until this machine is drained or finds it was removed, then makes the others forget it. `leave` does
-/// that too, but may have been interrupted.
+/// Waits until this machine is drained or detects that it was removed, then makes the remaining nodes forget
+/// it. `leave` also performs that last step, but may have been interrupted.
 pub(crate) async fn wait_until_left(machine: &LocalMachine, client: &Client) {
     let (own, mut id) = (machine.client(), None);
     while !machine.has_left() {
@@ -141,7 +142,7 @@ pub(crate) async fn wait_until_left(machine: &LocalMachine, client: &Client) {
     }
 }
 
-/// Removes another, dead machine from the cluster.
+/// Removes a dead remote machine from the cluster.
 pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), Failure> {
     let client = load_machine(data)?.client();
     let nodes = cluster_status::nodes(&client)
@@ -155,7 +156,7 @@ pub(super) async fn remove(data: &Path, name: &str, force: bool) -> Result<(), F
     } else if dead.iter().any(|node| node.info.is_some()) {
         return Err(format!("{name} is still running: run `leave` on that machine instead").into());
     }
-    // Change nothing until every slot is known to keep a live copy.
+    // Before making any changes, verify that every slot will still be stored on a live node.
     let mut heirs = Vec::new();
     for primary in nodes.iter().filter(|node| node.slots > 0 && node.info.is_none()) {
         let replicas = || nodes.iter().filter(|it| it.primary.as_ref() == Some(&primary.id));
@@ -202,7 +203,7 @@ async fn forget(client: &ClientConfig, name: &str) -> Result<(), Failure> {
     }
 }
 
-/// `ids` accumulates the machine's nodes, which the node queried on the next attempt may not know.
+/// `ids` accumulates the machine's node ids across attempts, because the next node queried may not list them.
 async fn forget_once(client: &ClientConfig, name: &str, ids: &mut BTreeSet<String>) -> Result<(), Failure> {
     let (gone, others): (Vec<NodeStatus>, Vec<NodeStatus>) =
         cluster_status::nodes(client).await?.into_iter().partition(|node| node.machine == name);

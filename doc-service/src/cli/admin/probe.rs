@@ -1,4 +1,4 @@
-//! Requests to a service, as a monitor or a browser would send them.
+//! Sends requests to a service the way a monitoring system or a browser would.
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 

@@ -105,7 +105,8 @@ impl BackupTask {
         if faults.0 == 0 {
             if let BackupTask::Backup(_) = self {
                 let note = Command::new("SET").key(LAST_BACKUP_KEY).arg(now_ms().to_string());
-                // The backup is still complete, for example if the cluster's disk is full.
+                // The backup is complete even if this step fails, for example because the cluster's disk is
+                // full.
                 if let Err(error) = service.client.call(note).await {
                     eprintln!("Failed to record this backup in the cluster: {error}");
                 }

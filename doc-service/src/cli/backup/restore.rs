@@ -1,5 +1,6 @@
-//! Restores an archive. Existing documents get a new edit, so open tabs update and the old content remains as
-//! a version. Nothing that already exists gains permissions from the archive.
+//! Restores an archive. Existing documents are restored by applying a new edit, so open tabs update and the
+//! old content remains available as a version. Permissions from the archive are never added to existing
+//! items.
 
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -101,11 +102,11 @@ pub(super) async fn restore(
 }
 
 impl Restorer {
-    /// Adds members that this service has never seen.
+    /// Restores the members that this service has no record of.
     async fn restore_members(&mut self, contents: &Manifest) -> Result<(), Failure> {
         let mut archived =
             Team::from_fields(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));
-        // An invitation may have been used since.
+        // Invitations may have been used since the backup was taken.
         archived.0.values_mut().for_each(|account| account.passes.retain(|_, pass| !pass.is_invitation));
         let add = |team: &mut Team| {
             let known = team.0.len();
@@ -135,8 +136,8 @@ impl Restorer {
         Ok(())
     }
 
-    /// Returns true unless another document has taken its id. In that case, the other document gets the
-    /// content but keeps its own history.
+    /// Restores a document. Returns false if a different document now has the same id. In that case, the
+    /// content is restored into that document, which keeps its own history.
     async fn restore_document(
         &mut self,
         ArchivedDocument { meta, links, state, comments }: &ArchivedDocument,
@@ -154,7 +155,7 @@ impl Restorer {
                 .await?;
             (is_same, marker.undone) =
                 (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
-            // A tab recreated the document after a repair lost it.
+            // The document was lost during a repair and then recreated by an open browser tab.
             let now = match meta.sharing.clone().filter(|_| now.sharing.is_none()) {
                 Some(sharing) => {
                     let shared = service.catalog.share(now, sharing).await?;
@@ -180,7 +181,8 @@ impl Restorer {
                 .map_or(&meta.sharing, |it| &it.sharing);
             let meta = Meta { sharing: sharing.clone(), ..meta.clone() };
             let content = EncodedDocument { kind: meta.kind, weight: Size::of_entry(&update).weight, update };
-            // The store may have later edits. A gap in the history excludes them from future versions.
+            // The object store may contain edits made after the backup. Leaving a gap in the history excludes
+            // them from future versions.
             versions::create(service, &meta, content, LogId { ms: now_ms().max(self.time.0), sequence: 0 })
                 .await?;
             // Deleting a document revoked its links.

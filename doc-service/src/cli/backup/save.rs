@@ -58,7 +58,8 @@ pub(super) async fn save(
             documents.push(archived);
         }
     }
-    // Runs after the documents, because parts of their history move from the cluster to the store.
+    // Back up objects after the documents, because parts of a document's history may move from the cluster to
+    // the object store in the meantime.
     for (history, folder) in
         service.history.iter().flat_map(|it| [DOCUMENTS, trash::FOLDER, REVOKED].map(|folder| (it, folder)))
     {
@@ -101,7 +102,7 @@ fn audit_cursor(audit: &[AuditEntry]) -> Option<LogId> {
 
 /// Finds the documents in all workspaces, including ones never saved.
 async fn ids(service: &Service, faults: &mut ErrorCount) -> Result<BTreeSet<DocumentId>, Failure> {
-    // The scan may miss a document whose slot is migrating, so also use the list.
+    // The scan may miss a document whose slot is migrating, so also read the catalog.
     let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await;
     let keys = faults
         .record("all documents outside the default workspace", service.client.scan("doc:{*}*").all().await);
@@ -129,7 +130,7 @@ async fn document(
             Ok(timeline) => files.extend(
                 timeline.pending_objects().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())),
             ),
-            // The content takes priority. The object store outage is reported later.
+            // Backing up the content takes priority, so continue. The object store outage is reported later.
             Err(CatalogError::StoreAway) => {}
             Err(error) => return Err(error),
         }

@@ -39,7 +39,7 @@ pub struct CallOptions {
     pub holder: Option<String>,
     /// Locale for parsing and formatting numbers and dates.
     pub locale: Locale,
-    /// The revisions at which the call can run. `None` for any.
+    /// The call only runs if the document is at one of these revisions. `None` allows any revision.
     pub if_match: Option<Vec<u64>>,
     /// Makes a write safe to retry.
     pub idempotency: Option<Idempotency>,
@@ -50,16 +50,16 @@ pub struct CallOptions {
 pub struct Idempotency {
     /// The key.
     pub key: String,
-    /// A digest of the whole request, so the key cannot be reused for another.
+    /// A digest of the whole request, so that the key cannot be reused for a different request.
     pub digest: String,
 }
 
 /// A read or a write.
 #[derive(Debug, Clone)]
 pub enum ApiTask {
-    /// Changes nothing.
+    /// A read-only operation.
     Read(ReadOp),
-    /// Completes once saved.
+    /// A write, which completes once the edit is saved.
     Write(WriteOp),
 }
 
@@ -68,13 +68,13 @@ pub enum ApiTask {
 pub enum ReadOp {
     /// The cells at an address such as `Sheet2!A1:C9`, in a defined name, or in a whole sheet.
     Values(String, Rendering),
-    /// The same cells, as an [`Excerpt`](rustidocs_files::prose::Excerpt).
+    /// The cells in a range, formatted for embedding as an [`Excerpt`](rustidocs_files::prose::Excerpt).
     Excerpt(String),
     /// The unresolved conflicts.
     Conflicts,
     /// The chart list. Chart URLs use this document id.
     Charts(String),
-    /// The chart with this id, as SVG in a JSON string. True for dark mode.
+    /// The chart with this id, as SVG in a JSON string. The flag selects dark mode.
     Chart(String, bool),
     /// The whole document, in the first supported format. Only CSV and TSV take a sheet.
     Content(Vec<Format>, Option<String>),
@@ -130,10 +130,10 @@ pub struct CallResponse {
 pub enum Body {
     /// An object.
     Json(Value),
-    /// A whole document, and the content lost in this format.
+    /// An exported document, with a report of any content that the format cannot represent.
     Content(Format, Vec<u8>, Losses),
-    /// Markdown that still has to be rendered in this format. That needs its images and live ranges, which
-    /// are read with the caller's permissions.
+    /// Markdown that still has to be rendered in this format. Rendering requires the embedded images and live
+    /// ranges, which are read with the caller's permissions.
     Unrendered(Format, String),
 }
 
@@ -245,7 +245,7 @@ impl CallResponse {
         answer
     }
 
-    /// Returns the result of any call but an export.
+    /// Returns the result as JSON. Not applicable to exports.
     pub fn into_json(self) -> Value {
         if let Body::Json(answer) = self.body { answer } else { serde_json::json!({}) }
     }
@@ -255,7 +255,8 @@ impl CallResponse {
 ///
 /// # Errors
 ///
-/// The locale is unknown. A fallback could read 03/04/2026 as a different day.
+/// The locale is unknown. There is no fallback locale, because it could misinterpret dates such as
+/// 03/04/2026.
 pub fn locale(name: Option<&str>) -> Result<Locale, Problem> {
     let unknown = || Problem::invalid("unknown locale: specify a language and country, such as de_DE");
     name.map_or(Some(Locale::default()), Locale::try_from_name).ok_or_else(unknown)
@@ -288,7 +289,7 @@ impl Problem {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unconfirmed", message)
     }
 
-    /// 412: the document is not at a revision that the call specifies.
+    /// 412: the document's revision does not match the request's precondition.
     pub fn precondition_failed() -> Problem {
         Problem::new(StatusCode::PRECONDITION_FAILED, "changed", "the document has changed since it was read")
     }
@@ -314,7 +315,7 @@ impl Problem {
         ProblemDetails { code, detail: message.clone(), error: message, pointer, status, title }
     }
 
-    /// Points the error at a part of the request: `/values`, or `/3` for a list entry.
+    /// Sets the JSON pointer to the invalid part of the request, such as `/values`, or `/3` for a list entry.
     pub fn within(self, part: &str) -> Problem {
         Problem { pointer: Some(format!("{part}{}", self.pointer.as_deref().unwrap_or_default())), ..self }
     }

@@ -28,7 +28,8 @@ use crate::service::Service;
 use crate::store::history::timeline::Timeline;
 use crate::store::history::versions::{Marker, RevertedEdits};
 
-/// Compares a version with an earlier one. Without one, all content is attributed.
+/// Compares a version with an earlier one. If no earlier version is given, attributes all of the content to
+/// its authors.
 ///
 /// # Errors
 ///
@@ -54,7 +55,8 @@ pub async fn changes(
             (earlier.position, Some(load::encode(&service.memory, options, earlier).await?.update));
     }
     let stretch = timeline.read_range(from, until).await?;
-    // Only text documents take deleted content from the trace. Spreadsheets use the earlier version.
+    // Only text documents need deleted content reconstructed from the history. Spreadsheets read it from the
+    // earlier version.
     let traced = match before.is_some() && options.kind == DocumentKind::Text {
         true => with_deleted(service, &timeline, stretch.clone(), after.clone()).await?,
         false => after.update.clone(),
@@ -85,8 +87,8 @@ pub async fn changes(
 ///
 /// # Errors
 ///
-/// The document does not exist or cannot be loaded right now, or others' edits depend on a sort by this
-/// author.
+/// The document does not exist or cannot be loaded right now, or other users' edits depend on a sort that
+/// this author performed.
 pub async fn revert(
     service: &Service,
     claims: &Claims,
@@ -131,8 +133,8 @@ pub async fn revert(
     task::spawn_blocking(revert).await.map_err(Problem::corrupt)?
 }
 
-/// Returns the document at the end of a history range, including everything deleted in it. `last` is its
-/// actual state there.
+/// Returns the document at the end of a history range, including all content deleted during that range.
+/// `last` is the document's actual state at the end of the range.
 async fn with_deleted(
     service: &Service,
     timeline: &Timeline<'_>,
@@ -154,8 +156,8 @@ async fn with_deleted(
     service.memory.with_copy(weight, merge).await?
 }
 
-/// Attributes the edits after a position. When reverting `reverted`, a deletion that another user has undone
-/// is left unattributed, so its content is not restored twice.
+/// Determines the authors of the edits after a log position. When reverting the author `reverted`, deletions
+/// that another user has already undone are left unattributed, so that the content is not restored twice.
 fn authorship(
     stretch: &CatchUp,
     after: LogId,

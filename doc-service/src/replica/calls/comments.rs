@@ -1,4 +1,4 @@
-//! Reads and updates comments, for API clients and both apps.
+//! Reads and updates comments for API clients and for the desktop and web apps.
 
 use axum::http::StatusCode;
 use rustidocs_document::DocumentKind;
@@ -6,8 +6,8 @@ use rustidocs_document::users::Author;
 use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_document::users::member::MemberState;
 use rustidocs_editor::comments::{
-    ChangedThread, CommentAction, CommentAnchor, CommentCommand, CommentError, CommentLocation, Commenter,
-    Thread, ThreadList, ThreadState, find_mentions,
+    CommentAction, CommentAnchor, CommentCommand, CommentError, CommentLocation, Commenter, Thread,
+    ThreadList, ThreadState, ThreadUpdate, find_mentions,
 };
 use rustidocs_runtime::time::now_ms;
 use serde::de::DeserializeOwned;
@@ -32,13 +32,13 @@ pub struct CommentContext<'a> {
     pub id: &'a DocumentId,
     /// The user.
     pub claims: &'a Claims,
-    /// Their role in the document.
+    /// The user's role in the document.
     pub role: AccessRole,
 }
 
 impl CommentContext<'_> {
-    /// Lists the threads, unless they are at the `known` revision. `name` is the user's chosen name. Only
-    /// `with_places` loads the document.
+    /// Lists the threads, unless they are unchanged since the `known` revision. `name` is the user's chosen
+    /// name. The document is only loaded if `with_places` is set.
     ///
     /// # Errors
     ///
@@ -77,7 +77,7 @@ impl CommentContext<'_> {
     /// # Errors
     ///
     /// The command is malformed or rejected, or the cluster request fails.
-    pub async fn change(self, json: &Value) -> Result<ChangedThread, Problem> {
+    pub async fn change(self, json: &Value) -> Result<ThreadUpdate, Problem> {
         let CommentCommand { id, name, mut action } = commands::read(json)?;
         let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));
         let (meta, comments) =
@@ -102,7 +102,7 @@ impl CommentContext<'_> {
             Ok::<(), Problem>(())
         };
         let changed = comments.update(&meta, &digest, change).await?.remove(&thread);
-        Ok(ChangedThread { thread: changed.map(|it| it.for_viewer(&by.author, self.role, owner(&meta))) })
+        Ok(ThreadUpdate { thread: changed.map(|it| it.for_viewer(&by.author, self.role, owner(&meta))) })
     }
 
     /// Turns `find` or `cell` into an anchor, and checks that it matches the document kind.
@@ -140,7 +140,7 @@ impl CommentContext<'_> {
         let task = ApiTask::Write(WriteOp::Suggestion(anchor, suggestion.unwrap_or_default()));
         let options = CallOptions {
             author: author.clone(),
-            // No token has this holder, so no one can use up its keys.
+            // No token uses this holder name, so clients cannot claim these idempotency keys.
             holder: Some("suggestions".to_owned()),
             idempotency: Some(Idempotency::new(&key, &[])?),
             ..CallOptions::default()

@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 
 use super::Problem;
 
-/// Maximum rows and columns in an excerpt. Every reader fetches it repeatedly.
+/// Maximum number of rows and columns in an embedded range. Every reader fetches the range repeatedly.
 const ROWS_MAX: usize = 100;
 const COLUMNS_MAX: usize = 26;
 
@@ -21,12 +21,12 @@ const CELL_CHARS_MAX: usize = 500;
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Charts {
     /// In sheet order.
-    pub charts: Vec<ListedChart>,
+    pub charts: Vec<ChartSummary>,
 }
 
 /// A chart that can be embedded in a text document.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct ListedChart {
+pub struct ChartSummary {
     /// The title, or else the sheet and range.
     pub title: String,
     /// The chart type.
@@ -35,7 +35,7 @@ pub struct ListedChart {
     pub address: String,
 }
 
-/// Returns an excerpt's rows, and whether the range was truncated.
+/// Returns the rows of an embedded range, and whether the range was truncated.
 pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec<ExcerptCell>>, bool) {
     let seen = |axis: Axis, first: usize, last: usize, most: usize| {
         let lines = sheet.dimension(axis);
@@ -63,7 +63,7 @@ pub(super) fn charts(workbook: &Workbook, document: &str) -> Charts {
     let charts = all.filter(|(.., chart)| chart.kind.plots_data()).map(|(sheet, id, chart)| {
         let cells =
             || format!("{} {}", sheet.name(), chart.range(sheet).map(|it| it.name()).unwrap_or_default());
-        ListedChart {
+        ChartSummary {
             title: if chart.title.is_empty() { cells() } else { chart.title.clone() },
             kind: chart.kind,
             address: Embed::Chart { document: document.to_owned(), chart: id.to_owned() }.url(),

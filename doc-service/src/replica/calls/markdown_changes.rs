@@ -1,9 +1,10 @@
-//! Keeps a diff valid Markdown, because the apps render removed and added text as one document.
+//! Ensures that a diff is still valid Markdown, because the apps render removed and added text as one
+//! document.
 
 use rustidocs_document::history::schema::{DiffKind, DiffRun};
 
-/// Shows a line as removed and added in full if mixing its two versions would break its markup or hide
-/// the change.
+/// Shows the old and new versions of a line separately if an inline diff would break the markup or hide the
+/// change.
 pub(super) fn separate_lines(runs: &[DiffRun]) -> Vec<DiffRun> {
     let (mut result, mut line) = (Vec::new(), Vec::new());
     let (mut old_ended, mut new_ended) = (true, true);
@@ -95,7 +96,7 @@ fn prefix(line: &[DiffRun]) -> String {
 mod tests {
     use super::*;
 
-    /// Takes the unchanged, removed, added and unchanged parts of a line.
+    /// `parts` holds a line's unchanged prefix, removed text, added text and unchanged suffix.
     fn texts(parts: [&str; 4]) -> Vec<String> {
         let kinds = [DiffKind::Kept, DiffKind::Removed, DiffKind::Added, DiffKind::Kept];
         let runs = [0, 1, 2, 3].map(|at| DiffRun { text: parts[at].into(), change: kinds[at], author: None });

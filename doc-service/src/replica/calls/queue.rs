@@ -58,7 +58,7 @@ impl CallQueues {
         }
         queues.retain(|_, (queue, _)| !queue.is_closed());
         if queues.len() >= PROGRAM_SESSIONS_MAX {
-            // Its worker finishes the queued calls, and exits.
+            // Evict the least recently used queue. Its worker finishes the queued calls and then exits.
             let oldest = queues.iter().map(|(id, (_, used_at))| (*used_at, id)).min();
             if let Some(oldest) = oldest.map(|(_, id)| id.clone()) {
                 queues.remove(&oldest);

@@ -1,5 +1,6 @@
-//! The text states that API clients have read. New text is merged as a diff against the most similar one.
-//! They are stored in the cluster, because the read and the write may reach different services.
+//! Tracks the versions of a text document that API clients have read. Submitted text is merged as a diff
+//! against the most similar version. The versions are stored in the cluster, because the read and the write
+//! may reach different services.
 
 use std::collections::VecDeque;
 
@@ -13,7 +14,7 @@ use shared::resp::Value;
 use super::Problem;
 use crate::room::save::changes::{KEPT, SnapshotDiff};
 
-/// Maximum number and total size of the diffs between read states.
+/// Maximum number and total size of the stored diffs between versions that clients have read.
 const CHANGES_MAX: usize = 64;
 const CHANGES_BYTES_MAX: usize = 1024 * 1024;
 
@@ -25,7 +26,7 @@ const TRIES: usize = 4;
 pub(super) struct ReadMarks {
     /// The text most recently read or written by an API client.
     pub(super) text: Option<String>,
-    /// Reverse diffs from that text, newest first.
+    /// Reverse diffs starting from `text`, newest first.
     pub(super) changes: VecDeque<SnapshotDiff>,
 }
 
@@ -33,7 +34,7 @@ pub(super) struct ReadMarks {
 #[derive(Debug, Clone)]
 pub(super) struct ReadMark {
     pub(super) read: String,
-    /// The replacement text that it wrote, and the diff.
+    /// The replacement text that the client wrote, and the corresponding diff.
     pub(super) written: Option<(String, SnapshotDiff)>,
 }
 
@@ -42,8 +43,8 @@ impl ReadMarks {
         Ok(ReadMarks::from_value(&client.call(Command::new("GET").key(id.seen_key())).await?))
     }
 
-    /// Stores a mark in the cluster. Failure is only logged, so that reads work while the cluster rejects
-    /// writes. A later `PUT` then replaces the current text.
+    /// Stores a [`ReadMark`] in the cluster. Failures are only logged, so that reads still work while the
+    /// cluster rejects writes. After a failure, a later `PUT` replaces the current text.
     pub(super) async fn record(client: &Client, id: &DocumentId, mark: Option<ReadMark>) {
         if let Some(mark) = mark
             && let Err(problem) = ReadMarks::store(client, id, mark).await

@@ -29,18 +29,18 @@ use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::export::WorkbookState;
 
-/// The result of the part of a read that runs in the replica's task.
+/// The intermediate result of a read, captured in the replica's task.
 enum CapturedRead {
     Done(Body, Option<ReadMark>),
-    /// The rest runs on another thread, so that it does not hold up browsers.
+    /// A workbook read that is completed on another thread, so that it does not block web clients.
     Workbook(Box<WorkbookState>, ReadOp),
 }
 
-/// Returns the first acceptable format in which a kind of document can be exported.
+/// Returns the first accepted format that this document kind can be exported to.
 ///
 /// # Errors
 ///
-/// 406 if there is none.
+/// 406 if none of the accepted formats is supported.
 pub fn choose_format(
     kind: DocumentKind,
     acceptable: &[Format],
@@ -60,7 +60,7 @@ pub fn choose_format(
 ///
 /// # Errors
 ///
-/// The document does not exist, cannot be loaded right now, or does not have this format.
+/// The document does not exist, cannot be loaded right now, or cannot be exported in this format.
 pub async fn download(
     registry: &Registry,
     claims: &Claims,
@@ -97,7 +97,7 @@ pub async fn download(
 ///
 /// # Errors
 ///
-/// The document cannot be loaded right now, or has none of these formats.
+/// The document cannot be loaded right now, or cannot be exported in any of these formats.
 pub async fn export(
     service: &Service,
     claims: &Claims,
@@ -114,7 +114,7 @@ pub async fn export(
     exported.await.map_err(Problem::corrupt)?
 }
 
-/// Reads from a replica. For plain text, also returns the base that a later `PUT` is merged against.
+/// Reads from a replica. For plain text, also returns the merge base for a later `PUT`.
 pub(super) async fn from_replica(
     service: &Service,
     replica: &ReplicaHandle,
@@ -159,7 +159,7 @@ fn capture(
                 None,
             ));
         }
-        // These need no values, so they do not start the evaluator.
+        // These operations do not need formula values, so they do not start the evaluator.
         (ReplicaContent::Sheet(session), ReadOp::Charts(_) | ReadOp::Anchor(_) | ReadOp::Places(_)) => {
             session.document().workbook().for_reader(context).into()
         }

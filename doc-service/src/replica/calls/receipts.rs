@@ -50,7 +50,7 @@ impl<'a> Receipts<'a> {
         }))
     }
 
-    /// Stores the receipt. Returns false if another service got there first.
+    /// Stores the receipt. Returns false if another service has already stored one.
     pub(super) async fn begin(&self, receipt: &Receipt) -> Result<bool, ClientError> {
         let keep = |key: &str| Command::new("EXPIRE").key(key).arg(IDEMPOTENCY_KEPT_SECONDS.to_string());
         let commands = vec![
@@ -88,8 +88,8 @@ fn encode_receipt(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
     [&serde_json::to_vec(receipt).unwrap_or_default()[..], b"\n", update].concat()
 }
 
-/// Claims a revision for a conditional write. Returns false if another service claimed it for a write that
-/// this one has not received yet.
+/// Claims a revision for a conditional write. Returns false if another service has already claimed it for a
+/// write that has not reached this service yet.
 pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Result<bool, ClientError> {
     let claim =
         Command::new("SET").key(id.revision_key(revision)).arg("claimed").arg("NX").arg("PX").int(CLAIM_MS);

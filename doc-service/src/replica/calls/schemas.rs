@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 /// Rows of values to write.
 #[derive(Debug, ToSchema)]
 #[schema(example = json!({"values": [["tea", 3, "=B1*2"]]}))]
-pub struct NewValues {
+pub struct WriteValuesRequest {
     /// The rows. Strings are parsed as if typed by a user, and `null` clears a cell.
     pub values: Vec<Vec<CellValue>>,
     /// Keep strings as text, even if they look like numbers or formulas.
@@ -22,7 +22,7 @@ pub struct NewValues {
 /// Rows of values to append.
 #[derive(Debug, ToSchema)]
 #[schema(example = json!({"values": [["cake", 4.5]]}))]
-pub struct NewRows {
+pub struct AppendRowsRequest {
     /// The rows. Strings are parsed as if typed by a user.
     pub values: Vec<Vec<CellValue>>,
     /// Keep strings as text, even if they look like numbers or formulas.
@@ -68,7 +68,7 @@ pub struct CommandResult {
     /// Number of text matches the command applied to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub places: Option<usize>,
-    /// True if undo skipped a part that others have since edited.
+    /// True if undo skipped content that other users have since edited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub partial: Option<bool>,
     /// True if an entered value is not in its cell's dropdown list.

@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::update::{Update, UpdateChunks, UpdateLimits};
 use rustidocs_document::users::presence::SheetCursor;
-use rustidocs_document::{ApplyOutcome, BadUpdate, Document, DocumentKind, DocumentOptions};
+use rustidocs_document::{ApplyOutcome, Document, DocumentKind, DocumentOptions, UpdateValidationError};
 use rustidocs_editor::EditorUser;
 use rustidocs_files::Format;
 use rustidocs_runtime::rng;
@@ -21,7 +21,7 @@ use super::{Problem, anchors};
 /// Deadline after which a request's remaining commands are not started.
 const COMMANDS_DEADLINE: Duration = Duration::from_secs(5);
 
-/// A scratch copy of either kind.
+/// A scratch copy of a text document or a workbook.
 pub(super) enum Scratch {
     Text(Box<ScratchText>),
     Workbook(Box<ScratchWorkbook>),
@@ -37,7 +37,7 @@ pub(super) struct PendingEdit {
 }
 
 impl Scratch {
-    pub(super) fn load(options: DocumentOptions, state: &[u8]) -> Result<Scratch, BadUpdate> {
+    pub(super) fn load(options: DocumentOptions, state: &[u8]) -> Result<Scratch, UpdateValidationError> {
         // Random, because two replicas must never share a client id.
         let client = rng::random_u64() & NUMBER_MAX;
         match options.kind {
@@ -62,15 +62,15 @@ impl Scratch {
     }
 
     /// Applies a remote update.
-    pub(super) fn receive(&mut self, update: &[u8]) -> Result<ApplyOutcome, BadUpdate> {
+    pub(super) fn receive(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
         let applied = match self {
             Scratch::Text(text) => text.document.apply(&[update]).1.pop(),
             Scratch::Workbook(workbook) => workbook.receive(&[update]).pop(),
         };
-        applied.unwrap_or(Err(BadUpdate::Engine))
+        applied.unwrap_or(Err(UpdateValidationError::Engine))
     }
 
-    /// Applies an update that an API client sent, now or earlier. It must apply cleanly to the current
+    /// Applies an update from a current or earlier API request. The update must apply cleanly to the current
     /// document.
     pub(super) fn apply_client_update(&mut self, update: &[u8]) -> Result<Vec<u8>, Problem> {
         let refused = |bad| Problem::invalid(format!("the Yjs update was rejected: {bad}"));
@@ -98,7 +98,7 @@ impl Scratch {
 
     /// Restores an earlier state as a new edit.
     fn restore(&mut self, state: &[u8], pending: &mut PendingEdit) -> Result<(), Problem> {
-        // A backup may have edits that the document has lost.
+        // A backup may contain edits that are missing from the current document.
         if !self.document().state_vector().covers(&Update::measure(state).map_err(Problem::corrupt)?.1) {
             pending.add(vec![self.apply_client_update(state)?])?;
         }

@@ -1,5 +1,5 @@
-//! Diffs two workbook versions as tables. Cells are matched by row and column id, so inserting a row or
-//! sorting changes no other cell.
+//! Diffs two workbook versions as tables. Cells are matched by row and column id, so cells that only moved
+//! because of a row insertion or a sort are not reported as changed.
 
 use std::collections::BTreeMap;
 
@@ -19,11 +19,12 @@ struct SheetPair<'w> {
     new: Option<(&'w Workbook, &'w Sheet)>,
 }
 
-/// A row or column: its position in the later version, and whether it exists there. A deleted one sorts
-/// before its former successor, and also carries its earlier position.
+/// The position of a row or column in the later version, and whether it exists in that version. A deleted row
+/// or column sorts before the one that used to follow it, and also stores its earlier position.
 type AxisPosition = (usize, bool, usize);
 
-/// Compares two states. Without an earlier one, every cell that has an author counts as added.
+/// Compares two workbook states. If there is no earlier state, every cell that has an author is reported as
+/// added.
 pub(super) fn tables(trace: &Trace<'_, '_>, before: Option<&[u8]>, after: &[u8]) -> Result<Changes, Problem> {
     let old = before.map(Workbook::from_state).transpose().map_err(Problem::corrupt)?;
     let state = WorkbookState::from(Workbook::from_state(after).map_err(Problem::corrupt)?);

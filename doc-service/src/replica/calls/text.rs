@@ -3,7 +3,7 @@
 use rustidocs_document::history::restore::restore_update;
 use rustidocs_document::text::{self, normalize_newlines};
 use rustidocs_document::update::parser::Id;
-use rustidocs_document::{BadUpdate, Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument};
+use rustidocs_document::{Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument, UpdateValidationError};
 use rustidocs_editor::text::{apply_to_text, check_plain};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
@@ -22,9 +22,9 @@ use crate::room::save::merge::ExternalWrite;
 /// A text document. An API write preserves what users have typed since the client read it.
 pub(super) struct ScratchText {
     pub(super) document: TextDocument,
-    /// The states that API clients have read. Set by the writer before new text arrives.
+    /// The versions of the text that API clients have read. The writer sets this before applying new text.
     pub(super) seen: ReadMarks,
-    /// The state that the last call exposed to its client. Taken by the writer.
+    /// The version of the text that the last call exposed to its client. Consumed by the writer.
     pub(super) mark: Option<ReadMark>,
 }
 
@@ -33,9 +33,9 @@ impl ScratchText {
         options: DocumentOptions,
         client: ClientId,
         state: &[u8],
-    ) -> Result<ScratchText, BadUpdate> {
+    ) -> Result<ScratchText, UpdateValidationError> {
         let document = TextDocument::from_document(Document::load(options, client, state)?)
-            .map_err(|_| BadUpdate::Engine)?;
+            .map_err(|_| UpdateValidationError::Engine)?;
         Ok(ScratchText { document, seen: ReadMarks::default(), mark: None })
     }
 
@@ -65,7 +65,7 @@ impl ScratchText {
         let written =
             std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not valid UTF-8"))?;
         let (current, now_ms) = (self.document.visible().to_string(), now_ms());
-        // The merge needs an initial change, even if no one has typed.
+        // The merge requires an initial diff, even if no user has edited the text.
         let seen = std::mem::take(&mut self.seen);
         let typed = SnapshotDiff::from_typing(seen.text.as_deref().unwrap_or(&current), &current, now_ms);
         let is_edited = !typed.hunks.is_empty();
@@ -86,8 +86,8 @@ impl ScratchText {
         Ok(())
     }
 
-    /// Applies a minimal diff to plain text, so carets and other users' characters keep their positions.
-    /// Returns an unapplied update for all other content.
+    /// Restores plain text by applying a minimal diff, so carets and other users' characters keep their
+    /// positions. For all other content, returns an update that the caller must apply.
     pub(super) fn restore(
         &mut self,
         state: &[u8],

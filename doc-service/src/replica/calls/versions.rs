@@ -35,7 +35,7 @@ pub fn history(service: &Service) -> Result<&HistoryStore, Problem> {
 ///
 /// # Errors
 ///
-/// The cluster does not save it in time.
+/// The cluster does not save the version before the timeout.
 pub async fn mark(service: &Service, id: &DocumentId, marker: &Marker) -> Result<LogId, Problem> {
     let marker = serde_json::to_vec(marker).map_err(Problem::invalid)?;
     Ok(publish(&DocumentClient::new(&service.client, id), vec![NOTHING.to_vec()], marker.into()).await?)
@@ -87,7 +87,7 @@ pub async fn create(
         .with_copy(weight, move || InitialContent::from_state(kind, update, weight_max))
         .await??;
     if service.catalog.find(&meta.id).await? == MetaLookup::Deleted {
-        // Edits in flight during the deletion started a new log.
+        // Edits that were in flight when the document was deleted may have created a new log.
         service.client.call(Command::new("DEL").key(meta.id.log_key()).idempotent()).await?;
     }
     whole.create(&service.catalog, meta, position).await
@@ -97,7 +97,7 @@ pub async fn create(
 ///
 /// # Errors
 ///
-/// Another document has taken its id, or it cannot be loaded right now.
+/// The id is now used by another document, or the deleted document cannot be loaded right now.
 pub async fn undelete(
     service: &Service,
     claims: &Claims,

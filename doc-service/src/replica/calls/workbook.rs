@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::{ApplyOutcome, BadUpdate, READ_ONLY_CLIENT};
+use rustidocs_document::{ApplyOutcome, READ_ONLY_CLIENT, UpdateValidationError};
 use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::values::CellValue;
 use rustidocs_editor::{
@@ -25,7 +25,7 @@ use super::scratch::PendingEdit;
 use super::{Problem, commands};
 use crate::store::export::COMPUTE_DEADLINE;
 
-/// Maximum changes queued for the evaluator. Beyond that, it gets the whole workbook.
+/// Maximum number of changes queued for the evaluator. Above this limit, the whole workbook is sent instead.
 const UNCOMPUTED_MAX: usize = 256;
 
 /// A workbook whose formulas are evaluated lazily.
@@ -37,12 +37,12 @@ pub(super) struct ScratchWorkbook {
 }
 
 impl ScratchWorkbook {
-    pub(super) fn load(client: ClientId, state: &[u8]) -> Result<ScratchWorkbook, BadUpdate> {
+    pub(super) fn load(client: ClientId, state: &[u8]) -> Result<ScratchWorkbook, UpdateValidationError> {
         let document = SheetDocument::load(client, state)?;
         Ok(ScratchWorkbook { document, evaluator: None, uncomputed: vec![WorkbookChange::Sheets] })
     }
 
-    pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, BadUpdate>> {
+    pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
         let (changes, applied) = self.document.apply(updates);
         self.record_changes(changes);
         applied

@@ -1,7 +1,7 @@
 //! Applies API writes to a scratch copy and publishes them.
 //!
-//! The copy has its own connection to the room. The room rejects an edit by closing the connection, and that
-//! must not affect browsers.
+//! The scratch copy has its own connection to the room, because the room rejects an edit by closing the
+//! connection, which must not affect web clients.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +45,8 @@ pub(super) struct ApiWriter {
     registry: Arc<Registry>,
     id: DocumentId,
     pub(super) connection: RoomConnection,
-    /// `None` while lent to another thread, and permanently once it has an edit that the room will never get.
+    /// `None` while another thread is using the scratch copy. Also set to `None` permanently if the copy
+    /// contains an edit that will never reach the room.
     scratch: Option<Scratch>,
     memory: ReplicaMemory,
     /// Number of edits sent to the room, and how many are saved.
@@ -77,7 +78,7 @@ impl ApiWriter {
         Ok(writer)
     }
 
-    /// Returns false once the copy has been discarded.
+    /// Returns false once the scratch copy has been discarded.
     pub(super) fn is_usable(&self) -> bool {
         self.scratch.is_some()
     }
@@ -228,7 +229,7 @@ impl ApiWriter {
                 if let Some(receipts) = receipts {
                     receipts.mark_saved(receipt).await;
                 }
-                // A replica that fails here gets the edit when it rejoins or reloads.
+                // If this fails, the replica receives the edit when it rejoins the room or reloads.
                 if let Some(replica) = self.registry.get(&self.id) {
                     let _ = replica.include(receipt.update.clone(), author).await;
                 }
@@ -274,7 +275,7 @@ impl ApiWriter {
         Ok(())
     }
 
-    /// Lends the copy to another thread.
+    /// Runs a function on the scratch copy in another thread.
     async fn with_scratch<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Scratch) -> Result<T, Problem> + Send + 'static,

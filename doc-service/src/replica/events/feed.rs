@@ -1,5 +1,5 @@
-//! Turns the snapshots of one replica into events, one at a time and on another thread, and sends them to
-//! its followers.
+//! Converts a replica's snapshots into events and sends them to subscribers. Snapshots are processed one at a
+//! time on another thread.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,23 +17,23 @@ use super::snapshot::Snapshot;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::store::export::ExportError;
 
-/// How long events are kept for a follower that has lost its connection.
+/// How long events are retained so that a disconnected subscriber can resume.
 const RESUME_WITHIN: Duration = Duration::from_secs(70);
 
-/// Lag after which all pending changes become one event. Otherwise a workbook with slow formulas would fall
-/// further and further behind.
+/// If the feed lags by more than this, all pending changes are coalesced into one event. Otherwise, a
+/// workbook with slow formulas would fall further and further behind.
 const LAG_MAX: Duration = Duration::from_secs(2);
 
-/// The followers of one document.
+/// The subscribers of one document.
 pub(crate) struct Feed {
     /// The content as of the last event, or of the one being encoded.
     current: Arc<Snapshot>,
     pending: VecDeque<PendingChange>,
     encoding: Option<JoinHandle<Result<EncodedEvent, ExportError>>>,
     recent: RecentEvents,
-    /// The `content` event for `current`, cached briefly because followers often connect together.
+    /// The `content` event for `current`, cached briefly because subscribers often connect together.
     content: Option<Bytes>,
-    /// Followers that are waiting for that event.
+    /// Subscribers that are waiting for the `content` event.
     joining: Vec<Outbox>,
     followers: Vec<Outbox>,
     used_at: Instant,
@@ -65,7 +65,8 @@ impl Feed {
         }
     }
 
-    /// Adds a follower. It resumes after the event with the id `after`, or else starts with the content.
+    /// Adds a subscriber. Its stream resumes after the event with id `after` if possible, and otherwise
+    /// starts with the full content.
     pub(crate) fn follow(&mut self, follower: Outbox, after: Option<&str>) -> Result<(), CloseReason> {
         self.used_at = Instant::now();
         self.followers.retain(|follower| !follower.is_closed());
@@ -84,7 +85,7 @@ impl Feed {
 
     /// Queues the content after an edit. `delta` is the edit itself, for a text document.
     pub(crate) fn push(&mut self, after: Snapshot, author: Option<Author>, delta: Vec<Delta>) {
-        // Each pending snapshot of a workbook costs one calculation.
+        // Each pending workbook snapshot requires a recalculation.
         let continues = matches!(after, Snapshot::Workbook(_))
             && self.pending.back().is_some_and(|last| last.author == author);
         self.pending.push_back(PendingChange { after, author, delta: Some(delta), since: Instant::now() });
@@ -168,7 +169,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn changes_keep_their_authors_until_the_feed_lags() {
+    async fn feed_preserves_authorship_unless_it_lags() {
         let (mut feed, follower) = (Feed::new(text("")), EventFollower(Outbox::new()));
         feed.follow(follower.0.clone(), None).unwrap();
         for (content, name) in [("a", "Ana"), ("ab", "Ben"), ("abc", "Ana")] {

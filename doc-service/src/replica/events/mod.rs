@@ -1,13 +1,13 @@
-//! The events of a document: first its content, then each change with its author
+//! A document's event stream: the full content, followed by each change and its author
 //! (`docs/building/http-api.md`).
 //!
-//! The replica takes a snapshot after each edit. Each event is encoded once for all followers, and a follower
-//! that reads too slowly is disconnected without affecting the others.
+//! The replica takes a snapshot after each edit. Each event is encoded once for all subscribers, and a
+//! subscriber that reads too slowly is disconnected without affecting the others.
 //!
 //! # Layout
 //!
 //! - [`event`]: the events. `snapshot`: derives them. `feed`: sends them.
-//! - `recent`: the latest events, for followers that resume.
+//! - `recent`: the latest events, for subscribers that resume.
 
 pub mod event;
 pub(super) mod feed;
@@ -36,7 +36,7 @@ impl EventFollower {
         }
     }
 
-    /// Queues a message for this follower only, after the pending events.
+    /// Queues a message for this subscriber only, after the pending events.
     pub fn notify(&self, json: Bytes) {
         self.0.push(&[json]);
     }

@@ -1,4 +1,4 @@
-//! A document's recent events, for followers that resume.
+//! A document's recent events, for subscribers that resume.
 //!
 //! An event id is a random feed number plus a counter, so ids from another service or an earlier feed never
 //! match.

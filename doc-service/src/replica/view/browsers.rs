@@ -1,4 +1,4 @@
-//! Schedules browser requests and view updates for one spreadsheet.
+//! Schedules web client requests and view updates for one spreadsheet.
 
 use std::sync::Arc;
 
@@ -7,68 +7,69 @@ use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 use tokio::sync::{Notify, oneshot};
 
-use super::request::{NumberedRequest, RequestError};
+use super::request::{RequestError, SequencedRequest};
 use super::session::{SheetClientId, SheetSession};
 use super::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
 use crate::auth::quota::QuotaPermit;
 use crate::runtime::outbox::CloseReason;
 
-/// How long a replica stays open after its last browser has left, so that reloading the page is quick.
+/// How long a replica stays open after its last web client has left, so that reloading the page is quick.
 const LINGER: Duration = Duration::from_secs(10);
 
-/// How long it keeps trying to save the last edits.
+/// How long a replica keeps trying to save its remaining edits.
 const UNSAVED_KEPT: Duration = Duration::from_secs(600);
 
 /// Time spent on view updates before the next requests are handled.
 const RENDER_BUDGET: Duration = Duration::from_millis(20);
 
-/// A message from a browser's connection.
+/// A message from a web client's connection.
 #[derive(Debug)]
-pub(crate) enum FromBrowser {
+pub(crate) enum BrowserInput {
     Join(Permissions, Author, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
     /// Replies with the request's processing time.
-    Request(SheetClientId, Box<NumberedRequest>, oneshot::Sender<Duration>),
+    Request(SheetClientId, Box<SequencedRequest>, oneshot::Sender<Duration>),
     Allow(SheetClientId, Permissions),
     Invalid(SheetClientId, RequestError),
     Leave(SheetClientId, QuotaPermit),
 }
 
-/// The scheduler. The browsers themselves are in the [`SheetSession`].
+/// The scheduler. The web clients themselves are in the [`SheetSession`].
 #[derive(Default)]
 pub(crate) struct BrowserScheduler {
-    /// Notified when a browser has read its view update.
+    /// Notified when a web client has read its view update.
     pub(crate) drained: Arc<Notify>,
-    /// Requests that have not run yet, at most one per browser.
+    /// Requests that have not run yet, at most one per web client.
     pending: Vec<PendingRequest>,
-    /// When the last browser left, and its permit.
+    /// The time at which the last web client left, and that client's permit.
     abandoned: Option<(Instant, QuotaPermit)>,
-    /// The browser that got the latest view update. The next round starts after it.
+    /// The web client that got the latest view update. The next round starts after it.
     last_shown: Option<SheetClientId>,
 }
 
 struct PendingRequest {
     client: SheetClientId,
-    request: NumberedRequest,
+    request: SequencedRequest,
     reply: oneshot::Sender<Duration>,
-    /// The last change before the request. Waiting for later ones too would starve it while others type.
+    /// The generation of the last change before the request. Waiting for later changes as well would starve
+    /// the request while other users are typing.
     generation: u64,
     since: Instant,
 }
 
 impl BrowserScheduler {
-    pub(crate) fn receive(&mut self, session: &mut SheetSession, message: FromBrowser) {
+    pub(crate) fn receive(&mut self, session: &mut SheetSession, message: BrowserInput) {
         match message {
-            FromBrowser::Join(permissions, author, reply) => {
+            BrowserInput::Join(permissions, author, reply) => {
                 let view_outbox = ViewOutbox::new(self.drained.clone());
                 let joined = session.join(view_outbox.clone(), permissions, author);
                 match reply.send(joined.map(|id| (id, view_outbox))) {
-                    // The browser left while it was waiting.
+                    // The web client disconnected while waiting.
                     Err(Ok((id, _))) => session.leave(id),
                     _ => _ = self.abandoned.take_if(|_| !session.is_unused()),
                 }
             }
-            FromBrowser::Request(client, request, reply) => {
+            BrowserInput::Request(client, request, reply) => {
                 let (request, generation) = (*request, session.generation());
                 self.pending.push(PendingRequest {
                     client,
@@ -78,9 +79,9 @@ impl BrowserScheduler {
                     since: Instant::now(),
                 });
             }
-            FromBrowser::Allow(client, permissions) => session.set_permissions(client, permissions),
-            FromBrowser::Invalid(client, error) => session.report_result(client, 0, Err(error)),
-            FromBrowser::Leave(client, permit) => {
+            BrowserInput::Allow(client, permissions) => session.set_permissions(client, permissions),
+            BrowserInput::Invalid(client, error) => session.report_result(client, 0, Err(error)),
+            BrowserInput::Leave(client, permit) => {
                 session.leave(client);
                 self.abandoned = session.is_unused().then(|| (Instant::now(), permit));
             }
@@ -104,7 +105,8 @@ impl BrowserScheduler {
         true
     }
 
-    /// Sends view updates. If that takes long, the remaining browsers get theirs by the next tick.
+    /// Sends view updates. If the time budget runs out, the remaining web clients are updated by the next
+    /// tick.
     pub(crate) fn send_updates(&mut self, session: &mut SheetSession) {
         let first = Instant::now();
         let mut free = session.ready_clients(first);
@@ -123,7 +125,7 @@ impl BrowserScheduler {
         }
     }
 
-    /// Returns whether the replica must stay open for browsers, or for their unsaved edits.
+    /// Returns whether the replica must stay open for web clients, or for their unsaved edits.
     pub(crate) fn needs_replica(&mut self, session: &SheetSession) -> bool {
         let kept = if session.is_saved() { LINGER } else { UNSAVED_KEPT };
         self.abandoned.take_if(|(since, _)| since.elapsed() >= kept);

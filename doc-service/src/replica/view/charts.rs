@@ -1,4 +1,4 @@
-//! Rendered charts for browsers.
+//! Rendered charts for web clients.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -13,7 +13,7 @@ use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_
 /// A chart on the active sheet.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct ShownChart {
+pub struct ChartDescriptor {
     /// The chart id.
     pub id: String,
     /// The chart type.
@@ -22,11 +22,11 @@ pub struct ShownChart {
     pub title: String,
     /// The title as rendered.
     pub caption: String,
-    /// How its cells are interpreted.
+    /// How the cells in the data range are interpreted.
     pub layout: DataLayout,
     /// Row and column of the top left corner.
     pub at: [usize; 2],
-    /// Horizontal and vertical offset from that cell's corner, in pixels.
+    /// Horizontal and vertical offset from the corner of the anchor cell, in pixels.
     pub offset: [u32; 2],
     /// How the series are stacked.
     pub stacking: Stacking,
@@ -45,18 +45,18 @@ pub struct ShownChart {
     pub problem: Option<&'static str>,
 }
 
-/// The chart images that a browser already has.
+/// The chart images that a web client already has.
 #[derive(Debug, Default)]
 pub(super) struct SentCharts {
     /// True in dark mode.
     pub(super) is_dark: bool,
     /// Image hashes by chart id.
     sent: BTreeMap<String, u64>,
-    /// True if the browser has the active sheet's chart list.
+    /// True if the web client has the active sheet's chart list.
     has_list: bool,
 }
 
-/// Recently rendered images, shared by browsers that show the same chart.
+/// Recently rendered images, shared by web clients that show the same chart.
 #[derive(Debug, Default)]
 pub(super) struct ChartCache(VecDeque<CachedImage>);
 
@@ -90,21 +90,22 @@ impl ChartCache {
 }
 
 impl SentCharts {
-    /// Forces the chart list to be sent even if empty. After a reconnect, a browser may still show charts
+    /// Forces the chart list to be sent even if empty. After a reconnect, a web client may still show charts
     /// that have since been deleted.
     pub(super) fn invalidate_list(&mut self) {
         self.has_list = false;
     }
 
-    /// Returns a sheet's charts, with the images that the browser lacks. `None` if there are none and the
-    /// browser knows it. The flag is true if images remain for another message.
+    /// Returns a sheet's charts, including any images not yet sent to the web client. Returns `None` if there
+    /// are no charts and the client's list is already empty. The flag is true if more images remain to be
+    /// sent in a later message.
     pub(super) fn update(
         &mut self,
         workbook: &Workbook,
         sheet: &Sheet,
         values: &Values,
         drawn: &mut ChartCache,
-    ) -> (Option<Vec<ShownChart>>, bool) {
+    ) -> (Option<Vec<ChartDescriptor>>, bool) {
         let before = std::mem::take(&mut self.sent);
         let had_list = std::mem::replace(&mut self.has_list, true);
         let mut left = CHART_FRAME_BYTES_TARGET;
@@ -112,7 +113,7 @@ impl SentCharts {
         let mut charts = Vec::new();
         for (id, chart) in sheet.charts() {
             let Position { row, col } = chart.anchor_position(sheet);
-            let mut shown = ShownChart {
+            let mut shown = ChartDescriptor {
                 id: id.to_owned(),
                 kind: chart.kind,
                 title: chart.title.clone(),
@@ -178,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn browser_receives_only_new_images_and_chart_deletions() {
+    fn web_client_receives_only_new_images_and_chart_deletions() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         let cells = [(at(0, 0), "Tea"), (at(0, 1), "3"), (at(1, 0), "Milk"), (at(1, 1), "4")];
@@ -210,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn browsers_share_rendered_chart_images() {
+    fn web_clients_share_rendered_chart_images() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         document.type_all("s0", &[(at(0, 0), "3"), (at(1, 0), "4")]).unwrap();

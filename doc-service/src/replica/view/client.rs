@@ -1,4 +1,4 @@
-//! Per-browser state: viewport, selection, and pending updates.
+//! Per-client state: viewport, selection, and pending updates.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
@@ -16,9 +16,9 @@ use super::request::RequestError;
 use super::search::Search;
 use super::tables::TableUpdate;
 use super::view_outbox::ViewOutbox;
-use super::view_update::{ActionProgress, ClipboardFormats, RebasedDraft, ShownNotice};
+use super::view_update::{ActionProgress, ClipboardFormats, NoticeView, RebasedDraft};
 
-/// A new browser's viewport, until it reports its own.
+/// A new web client's viewport, until it reports its own.
 const FIRST_VIEW: BrowserViewport = BrowserViewport {
     rows: 0..40,
     cols: 0..12,
@@ -29,14 +29,14 @@ const FIRST_VIEW: BrowserViewport = BrowserViewport {
 /// Maximum number of unsaved actions tracked individually. Beyond that, the oldest is merged into the next.
 const UNSAVED_MAX: usize = 1_024;
 
-/// One browser.
+/// One web client.
 #[derive(Debug)]
 pub struct SheetClient {
     pub(super) view_outbox: ViewOutbox,
     pub(super) user: EditorUser,
-    /// The author identified by its token.
+    /// The author identified by the client's token.
     pub(super) author: Author,
-    /// Its Yjs client id in awareness messages.
+    /// The Yjs client id used for this client in awareness messages.
     pub(super) awareness_id: ClientId,
     /// The active sheet.
     pub(super) sheet: SheetId,
@@ -47,11 +47,11 @@ pub struct SheetClient {
     saved: u64,
     /// Unsaved edits, each with its action number.
     unsaved: VecDeque<(u64, u64)>,
-    /// The progress last sent to the browser.
+    /// The progress last sent to the web client.
     pub(super) told: Option<ActionProgress>,
-    /// The layout last sent to the browser.
+    /// The layout last sent to the web client.
     pub(super) told_layout: Option<u64>,
-    /// The token that the browser sends with its commands.
+    /// The token that the web client sends with its commands.
     pub(super) sent_seen: Option<SeenToken>,
     /// End of the cooldown after an expensive message.
     pub(super) rests_until: Option<Instant>,
@@ -64,11 +64,11 @@ pub(super) struct BrowserViewport {
     pub(super) cols: Range<usize>,
     /// Number of frozen rows and columns, which are always visible.
     pub(super) frozen: Position,
-    /// First cells of partly visible merged ranges, whose text is visible too.
+    /// The top-left cells of partly visible merged ranges. Their text must be displayed too.
     pub(super) outside: BTreeSet<Position>,
 }
 
-/// The parts of a browser's view that are outdated or not sent yet.
+/// The parts of a web client's view that are outdated or not sent yet.
 #[derive(Debug, Default)]
 pub(super) struct DirtyState {
     pub(super) tabs: bool,
@@ -90,7 +90,7 @@ pub(super) struct DirtyState {
     pub(super) search: Option<Search>,
     pub(super) select: Option<[[usize; 2]; 2]>,
     pub(super) replaced: Option<[usize; 2]>,
-    pub(super) notes: VecDeque<ShownNotice>,
+    pub(super) notes: VecDeque<NoticeView>,
     pub(super) copied: Option<ClipboardFormats>,
     pub(super) tables: TableUpdate,
     pub(super) synced: Option<u64>,
@@ -98,7 +98,7 @@ pub(super) struct DirtyState {
 }
 
 impl BrowserViewport {
-    /// Returns a view, or `None` if it is larger than any screen.
+    /// Creates a viewport. Returns `None` if it is larger than any real screen.
     pub(super) fn new([top, bottom]: [usize; 2], [left, right]: [usize; 2]) -> Option<BrowserViewport> {
         let (rows, cols) = (top..bottom, left..right);
         let fits = rows.len() <= SHEET_VIEW_LINES_MAX
@@ -235,11 +235,11 @@ impl SheetClient {
 
     /// Reports why an action was rejected.
     pub(super) fn reject(&mut self, action: u64, why: &RequestError) {
-        self.notify(ShownNotice { n: action, code: why.code(), words: why.to_string() });
+        self.notify(NoticeView { n: action, code: why.code(), words: why.to_string() });
     }
 
     /// Shows the user a notice about an action.
-    pub(super) fn notify(&mut self, note: ShownNotice) {
+    pub(super) fn notify(&mut self, note: NoticeView) {
         if self.stale.notes.len() >= SHEET_NOTES_MAX {
             self.stale.notes.pop_front();
         }

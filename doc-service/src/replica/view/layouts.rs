@@ -1,4 +1,4 @@
-//! The layouts (row and column positions) that browsers have seen.
+//! The layouts (row and column positions) that web clients have seen.
 //!
 //! Suppose a user types `=SUM(A1:A3)` while a colleague inserts a row above. The web app reports which layout
 //! it showed, so the formula refers to the intended cells even if it is entered before the new row arrives.
@@ -42,8 +42,8 @@ impl Layouts {
         self.seen.iter().find(|(known, _)| *known == id).map(|(_, layout)| layout)
     }
 
-    /// Rewrites a command's formula that was written in the layout `seen`. Rejects it if its references can
-    /// no longer be resolved.
+    /// Rebases a command's formula from the layout `seen` to the current layout. Rejects the command if the
+    /// formula's references can no longer be resolved.
     pub(super) fn rebase(
         &mut self,
         command: &mut Command,

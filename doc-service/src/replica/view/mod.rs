@@ -1,15 +1,16 @@
-//! Spreadsheets in browsers. A browser receives the rendered visible cells, and sends the user's actions.
+//! Serves spreadsheets to web clients. A client receives the visible cells already rendered, and sends back
+//! the user's actions.
 //!
-//! The requests run on the document's replica, so the web app shows the same as the desktop app, calculated
-//! by the same code.
+//! Requests run on the document's replica, so the web app and the desktop app show the same results,
+//! calculated by the same code.
 //!
 //! # Layout
 //!
-//! - `browsers`: schedules requests and view updates. [`view_outbox`]: the next update for one browser.
+//! - `browsers`: schedules requests and view updates. [`view_outbox`]: the next update for one web client.
 //!   [`tabs`]: the newest connection of each tab.
 //! - [`session`]: a spreadsheet's sans-I/O state: requests in, edits and view updates out.
 //!   `session::commands` calls the editor. [`layouts`]: cell positions when formulas were written.
-//! - [`client`]: the state of one browser. [`request`]: messages from it. [`view_update`]: messages to it.
+//! - [`client`]: the state of one web client. [`request`]: messages from it. [`view_update`]: messages to it.
 //! - [`summary`]: selection totals. [`search`]: finds cells.
 //! - [`tables`]: sort and filter queries. [`charts`]: chart images.
 //!
@@ -17,8 +18,8 @@
 //!
 //! The endpoint is `/sheets/ID`. All messages are JSON objects in text frames. Rows, columns and sheets have
 //! ids, which are stable when a row is inserted above. A cell is `[row, column]`. Each is an id, or a
-//! zero-based position if the browser does not know the id. A range is a list of two opposite corners, active
-//! cell first.
+//! zero-based position if the web client does not know the id. A range is a list of two opposite corners,
+//! active cell first.
 //!
 //! The query may include `token`, [`pulse=1`](shared::protocol::heartbeat), and the [`web_app`](pages) id.
 //!
@@ -27,16 +28,18 @@
 //! A message is an editor [`Command`](rustidocs_editor::Command) or a [`request::ViewRequest`], tagged by
 //! `do`. Both have TypeScript definitions in `web/src/sheet/protocol.ts`, which a test keeps up to date.
 //!
-//! Each command has an increasing number `n`. The service replies with `done` and `saved`. A command with a
-//! formula carries the `layout_id` displayed when the formula was written. With the `seen` token, newer
-//! values that the command replaces or deletes become [conflicts](rustidocs_sheet::conflict).
+//! Each command has a sequence number `n`. The service replies with `done` and `saved`. A command containing
+//! a formula includes the `layout_id` that was displayed when the formula was written. If a command includes
+//! the `seen` token, any newer values that it overwrites or deletes are recorded as
+//! [conflicts](rustidocs_sheet::conflict).
 //!
 //! Messages are processed in order. Copying, sorting and filtering wait until formulas are computed.
 //!
 //! ## To the browser
 //!
 //! There is one message type, [`view_update::ViewUpdate`], containing only the changed fields. The service
-//! builds the next one after sending the last, so a slow browser gets the latest state rather than a backlog.
+//! builds the next one after sending the last, so a slow web client gets the latest state rather than a
+//! backlog.
 //!
 //! `done` is the number of the last action executed or rejected. `saved` is the number of the last one saved:
 //! on disk on every server that could take over.

@@ -1,4 +1,4 @@
-//! Messages from a browser, see [`super`].
+//! Messages from a web client, see [`super`].
 
 use rustidocs_editor::{Command, CommandRejection, Index, RangeRef};
 use rustidocs_sheet::EditError;
@@ -9,12 +9,13 @@ use serde::Deserialize;
 
 /// A message with its sequence number.
 #[derive(Debug, Clone, PartialEq)]
-pub struct NumberedRequest {
-    /// The command number, or 0 if the browser needs no save confirmation.
+pub struct SequencedRequest {
+    /// The command number, or 0 if the web client needs no save confirmation.
     pub n: u64,
     /// The layout in which the user wrote a formula's references. `None` for the current one.
     pub layout_id: Option<u64>,
-    /// What the user had seen when they began the command. `None` for the current document.
+    /// Identifies the document state displayed when the user started the command. `None` means the current
+    /// state.
     pub seen: Option<SeenToken>,
     /// The message.
     pub request: BrowserRequest,
@@ -25,7 +26,7 @@ pub struct NumberedRequest {
 pub enum BrowserRequest {
     /// A command for the editor.
     Command(Command),
-    /// A message about the browser's view.
+    /// A message about the web client's view.
     View(ViewRequest),
 }
 
@@ -117,7 +118,7 @@ pub enum ArrowDirection {
 /// Reason for rejecting a request. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
-    /// The editor rejected it.
+    /// The editor rejected the command.
     #[error(transparent)]
     Refused(#[from] CommandRejection),
     /// Formula evaluation timed out.
@@ -131,13 +132,13 @@ pub enum RequestError {
     Bad(String),
 }
 
-impl NumberedRequest {
+impl SequencedRequest {
     /// Parses a message.
     ///
     /// # Errors
     ///
     /// [`RequestError::Bad`] if it is not JSON or not a known message.
-    pub fn parse(text: &str) -> Result<NumberedRequest, RequestError> {
+    pub fn parse(text: &str) -> Result<SequencedRequest, RequestError> {
         #[derive(Deserialize)]
         struct Envelope {
             #[serde(default)]
@@ -155,7 +156,7 @@ impl NumberedRequest {
             }
             view => BrowserRequest::View(view),
         };
-        Ok(NumberedRequest { n, layout_id, seen, request })
+        Ok(SequencedRequest { n, layout_id, seen, request })
     }
 }
 
@@ -170,7 +171,7 @@ impl BrowserRequest {
 }
 
 impl RequestError {
-    /// The error code, which the browser maps to its own message.
+    /// The error code, which the web client maps to its own message.
     pub fn code(&self) -> &'static str {
         match self {
             RequestError::Refused(refusal) => refusal.code(),

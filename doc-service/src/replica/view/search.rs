@@ -1,4 +1,4 @@
-//! Cell search for browsers.
+//! Cell search for web clients.
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::search::{Match, Matches};
@@ -8,8 +8,8 @@ use rustidocs_sheet::data::search::SearchQuery;
 
 use super::client::SheetClient;
 
-/// A search starting at the selected cell. It may be slow, so it runs with the browser's next update: its
-/// time is accounted for there, and only the latest search runs.
+/// A search starting at the selected cell. Searches can be slow, so they are deferred until the client's next
+/// view update. The search time then counts toward that update, and only the latest search runs.
 #[derive(Debug)]
 pub(super) struct Search {
     pub(super) query: SearchQuery,
@@ -19,7 +19,7 @@ pub(super) struct Search {
 }
 
 impl Search {
-    /// Runs a browser's pending search and selects the match, in any sheet. Returns the match number, the
+    /// Runs a web client's pending search and selects the match, in any sheet. Returns the match number, the
     /// total match count, and the hidden match count.
     pub(super) fn run_pending(
         client: &mut SheetClient,

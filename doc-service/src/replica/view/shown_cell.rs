@@ -1,4 +1,4 @@
-//! A cell as sent to browsers.
+//! A cell as sent to web clients.
 
 use rustidocs_calc::view::rendered::{DataBar, Number};
 use rustidocs_calc::{RenderedCell, Values};
@@ -10,7 +10,7 @@ use shared::limits::SHEET_SHOWN_MERGED_MAX;
 /// A visible cell. Blank without `text`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct ShownCell {
+pub struct CellView {
     /// Its row and column.
     pub at: [usize; 2],
     /// The displayed text.
@@ -20,7 +20,8 @@ pub struct ShownCell {
     /// The cell's input text, if different from `text`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub typed: Option<String>,
-    /// True if `typed` was omitted for length. Only `select` returns the content then.
+    /// True if `typed` was omitted because it is too long. In that case, the content is only available
+    /// through `select`.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub long: bool,
@@ -32,7 +33,8 @@ pub struct ShownCell {
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub number: bool,
-    /// The decimal separator of an unformatted number. Only such a number can be rounded to fit its cell.
+    /// The decimal separator of an unformatted number. Only unformatted numbers can be rounded to fit their
+    /// cell.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<char>,
     /// True if the text is an error.
@@ -90,23 +92,24 @@ pub struct ShownCell {
     pub bar: Option<DataBar>,
 }
 
-impl ShownCell {
-    /// Returns a cell's displayed and input text, limited to this many characters for both.
+impl CellView {
+    /// Returns a cell's displayed text and input text, subject to the given character limit.
     pub fn from_cell(
         workbook: &Workbook,
         sheet: &Sheet,
         values: &Values,
         at: Position,
         chars_max: usize,
-    ) -> Option<ShownCell> {
+    ) -> Option<CellView> {
         let key: CellKey = sheet.key_at(at.row, at.col)?;
         // A formula is blank until computed.
         let rendered =
             values.render(sheet, key).or_else(|| sheet.cell(key).map(|_| RenderedCell::default()))?;
-        // Merged cells often hold a paragraph, so they get the budget of all the cells they cover.
+        // Merged cells often hold a paragraph, so their character limit scales with the number of cells they
+        // cover.
         let cells = sheet.merged().expand_range(CellRange::cell(at)).cells().min(SHEET_SHOWN_MERGED_MAX);
         let decimal = matches!(rendered.number, Some(Number::Plain(_))).then_some(sheet.locale().decimal);
-        let mut cell = ShownCell { decimal, ..ShownCell::from_rendered(rendered, at, chars_max * cells) };
+        let mut cell = CellView { decimal, ..CellView::from_rendered(rendered, at, chars_max * cells) };
         let typed = workbook.input_text(sheet, key);
         if typed != cell.text {
             cell.long = typed.chars().chain(cell.text.chars()).nth(chars_max).is_some();
@@ -116,7 +119,7 @@ impl ShownCell {
     }
 
     /// Returns a cell with this appearance.
-    pub fn from_rendered(rendered: RenderedCell, at: Position, chars_max: usize) -> ShownCell {
+    pub fn from_rendered(rendered: RenderedCell, at: Position, chars_max: usize) -> CellView {
         let RenderedCell { text, align, number, error, bold, italic, underline, strike, color, fill, .. } =
             rendered;
         let RenderedCell { vertical, wrap, borders, scale, font, indent, link, bar, .. } = rendered;
@@ -125,7 +128,7 @@ impl ShownCell {
         text.truncate(end);
         let number = number.is_some();
         let at = [at.row, at.col];
-        ShownCell {
+        CellView {
             at,
             text,
             typed: None,

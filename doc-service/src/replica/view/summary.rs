@@ -1,4 +1,4 @@
-//! Sum, average and count of a browser's selection.
+//! Sum, average and count of a web client's selection.
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::summary::SUMMED_CELLS_MAX;
@@ -8,8 +8,8 @@ use rustidocs_sheet::{Position, Sheet, Workbook, format};
 
 use super::view_update::Summary;
 
-/// Computes summaries. Many users may have large selections while others type, so each tick has a cell
-/// budget.
+/// Computes selection summaries. Many users may have large selections while the sheet is being edited, so the
+/// number of cells processed per tick is limited.
 #[derive(Debug)]
 pub(super) struct Summarizer {
     cells_left: usize,

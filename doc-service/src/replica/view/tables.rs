@@ -8,9 +8,10 @@ use rustidocs_editor::table_command::StoredFilter;
 use rustidocs_sheet::{Condition, PersonalFilter, PersonalFilters, Sheet, SheetId, Workbook};
 use serde::Serialize;
 
-use super::view_update::ShownCell;
+use super::view_update::CellView;
 
-/// A user's personal filter, as the browser stores it for reconnecting.
+/// A user's personal filter, in the form that the web client stores so that it can restore the filter after
+/// reconnecting.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct SavedFilter {
@@ -43,10 +44,10 @@ pub struct TableUpdate {
     pub frozen: Option<[Vec<String>; 2]>,
     /// Row and column groups. Sent with the sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub groups: Option<[Vec<ShownGroup>; 2]>,
+    pub groups: Option<[Vec<OutlineGroupView>; 2]>,
     /// The user's active filter, or `null`. Sent with the sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub filter: Option<Option<ShownFilter>>,
+    pub filter: Option<Option<FilterView>>,
     /// The user's personal filters, if they changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub own_filters: Option<Vec<SavedFilter>>,
@@ -58,16 +59,16 @@ pub struct TableUpdate {
     pub choices: Option<FilterChoices>,
     /// The reply to `longest`: each column's position and cells.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub longest: Option<Vec<(usize, Vec<ShownCell>)>>,
+    pub longest: Option<Vec<(usize, Vec<CellView>)>>,
 }
 
 /// A group: its first and last index, its level, and whether it is collapsed.
-pub type ShownGroup = (usize, usize, usize, bool);
+pub type OutlineGroupView = (usize, usize, usize, bool);
 
 /// A filter.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct ShownFilter {
+pub struct FilterView {
     /// Its header row.
     pub row: usize,
     /// Its first and last column.
@@ -90,11 +91,11 @@ pub struct Columns {
     pub col: usize,
     /// The text of its first row.
     pub names: Vec<String>,
-    /// True if that row looks like a header.
+    /// True if the first row looks like a header.
     pub header: bool,
 }
 
-/// The values of a column, and its condition.
+/// A column's values and its filter condition.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct FilterChoices {
@@ -135,7 +136,7 @@ impl TableUpdate {
             let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
             let rows = values.filter_body_rows(sheet, &filter);
             let (all, shown) = (rows.len(), sheet.rows().unfiltered(rows).count());
-            Some(ShownFilter { row, cols: [*cols.start(), *cols.end()], set, shown, all, own })
+            Some(FilterView { row, cols: [*cols.start(), *cols.end()], set, shown, all, own })
         }));
     }
 }

@@ -1,12 +1,13 @@
 //! The latest connection of each browser tab.
 //!
-//! A tab abandons a stalled connection and resends its actions on a new one. The old connection could still
-//! deliver its copies later and overwrite newer values, so the new one closes it.
+//! When a connection stalls, the browser tab opens a new one and resends its actions. The old connection
+//! could still deliver the same actions later and overwrite newer values, so it is closed when the new one is
+//! registered.
 
 use dashmap::DashMap;
 use tokio::sync::oneshot;
 
-/// Connected tabs, by the random id that each chose. A connection has at most one entry.
+/// Connected tabs, keyed by a random id that each tab generates. A connection has at most one entry.
 #[derive(Debug, Default)]
 pub struct BrowserTabs(DashMap<u64, oneshot::Sender<()>>);
 

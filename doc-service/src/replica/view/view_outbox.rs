@@ -1,4 +1,4 @@
-//! A single-message outbox for one browser. While a message is pending, changes accumulate in the
+//! A single-message outbox for one web client. While a message is pending, changes accumulate in the
 //! [client](super::client) state.
 
 use std::sync::Arc;
@@ -22,7 +22,7 @@ struct Shared {
     changed: Notify,
 }
 
-/// The next action for a browser's writer.
+/// The next action for a web client's writer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum ViewWriterAction {
     /// Nothing to do.

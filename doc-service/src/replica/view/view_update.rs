@@ -1,4 +1,4 @@
-//! Messages to a browser, see [`super`]. Unchanged fields are omitted.
+//! Messages to a web client, see [`super`]. Unchanged fields are omitted.
 
 use std::ops::Range;
 
@@ -17,9 +17,9 @@ use shared::limits::{
     SHEET_SHOWN_CHARS_MAX, SHEET_SHOWN_NAMES_MAX, SHEET_SIZE_RUNS_MAX, SHEET_VIEW_CELLS_MAX,
 };
 
-use super::charts::ShownChart;
+use super::charts::ChartDescriptor;
 use super::client;
-pub use super::shown_cell::ShownCell;
+pub use super::shown_cell::CellView;
 use super::tables::TableUpdate;
 
 /// One message.
@@ -29,7 +29,7 @@ pub struct ViewUpdate {
     /// All sheets, in order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheets: Option<Vec<Tab>>,
-    /// The visible part of the active sheet. Replaces all of the browser's cell state.
+    /// The visible part of the active sheet. Replaces all of the web client's cell state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub view: Option<ViewportData>,
     /// Row and column sizes of the active sheet.
@@ -41,13 +41,13 @@ pub struct ViewUpdate {
     /// Visible cells that have changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
-    pub cells: Vec<ShownCell>,
-    /// Notes on visible cells. If omitted from a message with `view`, there are none.
+    pub cells: Vec<CellView>,
+    /// Notes on visible cells. If a message has `view` but omits this field, no visible cell has a note.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cell_notes: Option<Vec<CellNote>>,
     /// All charts on the active sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub charts: Option<Vec<ShownChart>>,
+    pub charts: Option<Vec<ChartDescriptor>>,
     /// The active cell and its input text.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<ActiveCellContent>,
@@ -57,10 +57,10 @@ pub struct ViewUpdate {
     /// The number format menu, in the user's locale.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
-    pub formats: Vec<NumberChoice>,
+    pub formats: Vec<NumberFormatOption>,
     /// The active sheet's conditional formats.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub rules: Option<Vec<ShownRule>>,
+    pub rules: Option<Vec<RuleView>>,
     /// Statistics for a multi-cell selection.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub summary: Option<Summary>,
@@ -77,11 +77,11 @@ pub struct ViewUpdate {
     pub replaced: Option<[usize; 2]>,
     /// Defined names. Sent with `sheets`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub names: Option<Vec<ShownName>>,
+    pub names: Option<Vec<NamedRangeView>>,
     /// Everyone else who has the document open.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub people: Option<Vec<ShownCollaborator>>,
-    /// This user's color, as others see it. Sent with `people`.
+    pub people: Option<Vec<CollaboratorView>>,
+    /// This user's color, as shown to collaborators. Sent with `people`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
     /// Table, row and column updates.
@@ -94,11 +94,12 @@ pub struct ViewUpdate {
     /// Rejection reasons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
-    pub notes: Vec<ShownNotice>,
+    pub notes: Vec<NoticeView>,
     /// Copied cells, for the clipboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copied: Option<ClipboardFormats>,
-    /// The reply to `sync`: its marker. The browser now has the results of everything it sent earlier.
+    /// The reply to `sync`, echoing the request's marker. At this point, the web client has received the
+    /// results of all its earlier requests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub synced: Option<u64>,
     /// The layout id, after rows, columns or sheets have moved.
@@ -107,7 +108,8 @@ pub struct ViewUpdate {
     /// The unresolved conflicts of all sheets.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub conflicts: Option<Conflicts>,
-    /// An opaque token for the values that the browser has now. Commands send it back.
+    /// An opaque token that identifies the values sent to the web client so far. The client includes it in
+    /// its commands.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen: Option<String>,
     /// The reply to `draft`.
@@ -119,7 +121,7 @@ pub struct ViewUpdate {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct RebasedDraft {
-    /// The text that the browser sent. If the user has kept typing, the browser retries.
+    /// The text that the web client sent. If the user has kept typing, the web client retries.
     pub sent: String,
     /// The layout in which the sent text was written.
     pub sent_in: Option<u64>,
@@ -147,7 +149,7 @@ pub struct Tab {
 /// A defined name for a range or formula.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct ShownName {
+pub struct NamedRangeView {
     /// The name.
     pub name: String,
     /// The formula it refers to, such as `=Sheet1!$A$1`.
@@ -169,8 +171,8 @@ pub struct ViewportData {
     /// Column ids.
     pub cols: Vec<String>,
     /// All non-blank cells.
-    pub cells: Vec<ShownCell>,
-    /// The merged ranges among them: first row and column, last row and column.
+    pub cells: Vec<CellView>,
+    /// The visible merged ranges, each as first row, first column, last row and last column.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merges: Vec<[usize; 4]>,
 }
@@ -178,7 +180,7 @@ pub struct ViewportData {
 /// An entry in the number format menu.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct NumberChoice {
+pub struct NumberFormatOption {
     /// Its name.
     pub choice: Choice,
     /// The format code. Omitted for unformatted numbers.
@@ -191,7 +193,7 @@ pub struct NumberChoice {
 /// A conditional format.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct ShownRule {
+pub struct RuleView {
     /// The rule id.
     pub id: String,
     /// First row and column, last row and column.
@@ -244,13 +246,13 @@ pub struct ActiveCellContent {
     pub note: Option<String>,
     /// The cell's dropdown list.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub choices: Option<ShownValidation>,
+    pub choices: Option<ValidationView>,
 }
 
 /// A cell's dropdown list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct ShownValidation {
+pub struct ValidationView {
     /// Each option, as displayed and as typed.
     pub words: Vec<[String; 2]>,
     /// True if other values are rejected.
@@ -284,7 +286,7 @@ pub struct Summary {
 /// A collaborator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct ShownCollaborator {
+pub struct CollaboratorView {
     /// Name.
     pub name: String,
     /// `#rrggbb`.
@@ -315,12 +317,12 @@ pub struct ActionProgress {
 /// A rejection reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct ShownNotice {
+pub struct NoticeView {
     /// Number of the rejected action.
     pub n: u64,
     /// The error code.
     pub code: &'static str,
-    /// The English message. For the code `extended`, the total's cell.
+    /// The message in English. For the code `extended`, this is the address of the cell containing the total.
     pub words: String,
 }
 
@@ -334,7 +336,7 @@ pub struct ClipboardFormats {
     pub text: String,
     /// An HTML table.
     pub html: String,
-    /// Printable SVG pages, if requested instead.
+    /// Printable SVG pages, if the client requested pages instead of clipboard content.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub pages: Vec<String>,
@@ -356,13 +358,13 @@ impl ActiveCellContent {
             at: [row, col],
             text: workbook.input_text(sheet, *active),
             note: sheet.note(*active).and_then(|note| note.get(&user.name)).map(|text| text.to_string()),
-            choices: values.dropdown(workbook, id, Position { row, col }).map(ShownValidation::from_offer),
+            choices: values.dropdown(workbook, id, Position { row, col }).map(ValidationView::from_offer),
         })
     }
 }
 
 impl ViewportData {
-    /// Returns the part of a sheet that a browser shows.
+    /// Returns the part of a sheet that a web client shows.
     pub(super) fn from_sheet(
         workbook: &Workbook,
         sheet: &Sheet,
@@ -375,7 +377,7 @@ impl ViewportData {
             let known = shown.clone().filter_map(|at| lines.at(at));
             known.map(|line| lines.id(line).into_owned()).collect()
         };
-        let cell = |at| ShownCell::from_cell(workbook, sheet, values, at, seen.chars_max());
+        let cell = |at| CellView::from_cell(workbook, sheet, values, at, seen.chars_max());
         ViewportData {
             sheet: sheet.id().to_string(),
             row: seen.rows.start,
@@ -388,10 +390,10 @@ impl ViewportData {
     }
 }
 
-impl ShownRule {
+impl RuleView {
     /// Returns the conditional formats of a sheet.
-    pub fn all(workbook: &Workbook, sheet: &Sheet) -> Vec<ShownRule> {
-        let shown = |stored: &StoredRule| ShownRule {
+    pub fn all(workbook: &Workbook, sheet: &Sheet) -> Vec<RuleView> {
+        let shown = |stored: &StoredRule| RuleView {
             id: stored.id.to_string(),
             range: corners(&stored.range),
             test: stored.rule.test,
@@ -406,10 +408,10 @@ fn corners(range: &CellRange) -> [usize; 4] {
     [range.first_row, range.first_col, range.last_row, range.last_col]
 }
 
-impl NumberChoice {
+impl NumberFormatOption {
     /// Returns the number format menu for a locale.
-    pub fn all(locale: &Locale) -> Vec<NumberChoice> {
-        let choice = |choice: Choice| NumberChoice {
+    pub fn all(locale: &Locale) -> Vec<NumberFormatOption> {
+        let choice = |choice: Choice| NumberFormatOption {
             choice,
             code: choice.code(locale),
             example: choice.example(locale),
@@ -418,13 +420,13 @@ impl NumberChoice {
     }
 }
 
-impl ShownValidation {
+impl ValidationView {
     /// Returns the options to display. Overlong ones are omitted, not truncated.
-    pub fn from_offer(offer: DropdownList) -> ShownValidation {
+    pub fn from_offer(offer: DropdownList) -> ValidationView {
         let DropdownList { words, strict, source } = offer;
         let words = words.into_iter().map(|word| [word.shown, word.typed]);
         let short = words.filter(|word| word.iter().all(|text| text.len() <= SHEET_SHOWN_CHARS_MAX));
-        ShownValidation { words: short.take(SHEET_SHOWN_NAMES_MAX).collect(), strict, source }
+        ValidationView { words: short.take(SHEET_SHOWN_NAMES_MAX).collect(), strict, source }
     }
 }
 
@@ -438,7 +440,7 @@ impl CellNote {
             last_col: view.cols.end.max(view.frozen.col).saturating_sub(1),
         };
         let seen: Vec<_> = sheet.notes_in(range).into_iter().filter(|(at, _)| view.contains(*at)).collect();
-        // With very many notes, truncate each further to limit the message size.
+        // If there are many notes, truncate each one further to limit the message size.
         let all_chars_max = SHEET_SHOWN_CHARS_MAX * SHEET_VIEW_CELLS_MAX / 4;
         let chars_max = SHEET_SHOWN_CHARS_MAX.min(all_chars_max / seen.len().max(1));
         let shown = |(at, note): (Position, &notes::Note)| CellNote {
@@ -449,11 +451,11 @@ impl CellNote {
     }
 }
 
-impl ShownName {
-    /// Returns a document's defined names. There may be too many to be useful.
-    pub fn all(workbook: &Workbook) -> Vec<ShownName> {
+impl NamedRangeView {
+    /// Returns a document's defined names. The list is capped, because a very long one would not be useful.
+    pub fn all(workbook: &Workbook) -> Vec<NamedRangeView> {
         let names = workbook.listed_names().take(SHEET_SHOWN_NAMES_MAX);
-        let shown = |(name, formula): (&str, String)| ShownName {
+        let shown = |(name, formula): (&str, String)| NamedRangeView {
             name: name.to_owned(),
             formula: formula.chars().take(SHEET_SHOWN_CHARS_MAX).collect(),
         };

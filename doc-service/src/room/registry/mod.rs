@@ -66,9 +66,10 @@ impl Membership {
             && reached.await.is_ok()
     }
 
-    /// Leaves the room. The permit is released when others use the document, or when it closes.
+    /// Leaves the room. The permit is released once another client is using the document, or when the
+    /// document closes.
     pub async fn leave(&self, permit: Option<QuotaPermit>) {
-        // A room that is gone has no members.
+        // If the room has already closed, there is nothing to leave.
         let _ = self.room.send(RoomMessage::Leave(self.id, permit)).await;
     }
 }
@@ -120,7 +121,8 @@ impl RoomRegistry {
         self.call_if_open(id, RoomMessage::Revision).await?
     }
 
-    /// Returns the number of WebSocket clients that a document has here, if it is open. Keeps it open.
+    /// Returns the number of WebSocket clients connected to a document on this service, if the document is
+    /// open. Also keeps the document open.
     pub async fn clients(&self, id: &DocumentId) -> Option<usize> {
         self.call_if_open(id, RoomMessage::Hold).await
     }

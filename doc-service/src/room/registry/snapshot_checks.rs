@@ -19,7 +19,7 @@ use crate::room::save::snapshot;
 /// Interval between rounds of checks.
 const EVERY: Duration = Duration::from_secs(3);
 
-/// A document skips one round for each multiple of this size.
+/// Large documents are checked less often: one round is skipped for each multiple of this size.
 const LONG_BYTES: usize = 64 * 1024;
 
 /// Maximum consecutive rounds that a large document can skip.

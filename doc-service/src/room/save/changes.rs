@@ -1,5 +1,5 @@
-//! Diffs between a text document's recent snapshots: the list `doc:{ID}:changes`, newest first. They are used
-//! to reconstruct the snapshot that a script read from the current one.
+//! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`.
+//! Starting from the current snapshot, they can reconstruct the earlier snapshot that a script read.
 
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::Duration;
@@ -12,7 +12,8 @@ use similar::{DiffOp, DiffTag};
 /// Retention period for a change.
 pub const KEPT: Duration = Duration::from_secs(10 * 60);
 
-/// Maximum list length. Typing for [`KEPT`] produces this many changes.
+/// Maximum list length. This is the number of changes produced by typing continuously for the duration of
+/// [`KEPT`].
 const CHANGES_MAX: i64 = 200;
 
 /// Maximum size of a change, in bytes. A larger deletion resets the list.
@@ -89,7 +90,8 @@ pub fn clear(id: &DocumentId) -> Command {
 
 /// Diffs two strings by word. Within a changed word, a hunk covers only the differing characters.
 pub fn hunks(before: &str, after: &str) -> Vec<Hunk> {
-    // Trim only whole words. Otherwise "tall " before "team" would become "all t" inside it.
+    // Trim only whole words. Otherwise, inserting "tall " before "team" would be diffed as inserting "all t"
+    // inside "team".
     let (head, tail) = common_affixes(before, after);
     let head = before[..head].trim_end_matches(|letter: char| !letter.is_whitespace()).len();
     let tail = before[before.len() - tail..].trim_start_matches(|letter: char| !letter.is_whitespace()).len();

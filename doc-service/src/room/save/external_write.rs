@@ -5,13 +5,14 @@
 //! with concurrent edits, and moves no one's caret. The edit and the merged snapshot are written in one
 //! transaction, which fails on a concurrent write, so only one service ingests the value.
 //!
-//! A failover may lose that transaction after users have seen the edit, so the value is ingested again. The
-//! second edit is byte-identical and only counts once: it is based on the document as of the snapshot, and
-//! its client id is a hash of both.
+//! A failover may lose the transaction after users have seen the edit, in which case the value is ingested
+//! again. The second edit is byte-identical to the first, so it is only applied once. This holds because the
+//! edit is based on the document as of the snapshot, and its client id is a hash of the document and the
+//! value.
 //!
-//! Some values cannot be ingested: those for spreadsheets or formatted text, and non-text bytes. They are
-//! kept for a while under `doc:{ID}:refused`, with the reason in `doc:{ID}:meta`. A missing key (deleted,
-//! expired or evicted) is not an edit; the service rewrites it.
+//! A value cannot be ingested if the document is a spreadsheet or has formatted text, or if the value is not
+//! text. Rejected values are kept temporarily under `doc:{ID}:refused`, with the reason in `doc:{ID}:meta`. A
+//! missing key (deleted, expired or evicted) is not treated as an edit; the service rewrites it.
 
 use bytes::Bytes;
 use rustidocs_catalog::notifications::ChangeTopic;
@@ -175,13 +176,13 @@ struct ForeignValue {
     written: Bytes,
     /// The document as of the last snapshot.
     content: CatchUp,
-    /// That snapshot, unless it equals the state's text.
+    /// The overwritten snapshot, or `None` if it equals the text in the stored state.
     overwritten: Option<String>,
-    /// Reverse diffs from that snapshot.
+    /// Reverse diffs starting from the overwritten snapshot.
     changes: Vec<SnapshotDiff>,
     /// True if the log has later edits.
     is_edited: bool,
-    /// The document's remaining weight budget, in bytes.
+    /// The document's remaining memory budget, in bytes.
     weight_left: usize,
     now_ms: u64,
 }
@@ -250,7 +251,8 @@ impl ForeignValue {
         let set = SnapshotDiff { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
         let mut edits = Vec::new();
         if !set.hunks.is_empty() {
-            // The client id depends on the result, and a document keeps the id that it was loaded with.
+            // The client id depends on the merge result, and a document's client id cannot be changed after
+            // loading.
             let client = client_id(&known, current, &text, &set.hunks);
             let document = self.load(client).and_then(|document| TextDocument::from_document(document).ok());
             let update =

@@ -1,5 +1,5 @@
-//! Creates a document with initial content, from an import or the trash. Its keys are written as in a save,
-//! so the service need not open it.
+//! Creates a document with initial content, from an import or the trash. The keys are written the same way as
+//! during a save, so the service does not need to open the document.
 
 use bytes::Bytes;
 use rustidocs_document::DocumentKind;
@@ -24,7 +24,7 @@ pub struct InitialContent {
 }
 
 impl InitialContent {
-    /// Builds a state's readable snapshot, in time proportional to the document size.
+    /// Builds the readable snapshot for a document state. The run time is proportional to the document size.
     ///
     /// # Errors
     ///
@@ -58,11 +58,12 @@ impl InitialContent {
             self.readable.iter().flat_map(|text| snapshot::write(id, meta.kind, text, position, true)),
         );
         let log = DocumentClient::new(client, id);
-        // Readers skip entries up to the position, and the clock of this node may be behind it.
+        // Readers skip log entries up to `position`, which may be ahead of this node's clock.
         commands.extend((position > LogId::START).then(|| log.log_command_at(position, &[0, 0])));
         catalog.insert(meta, commands).await?;
         let saved = async {
-            // Saving a later edit also saves everything on its primary, but that may be a new primary.
+            // Once a later edit is saved, all earlier writes on the same primary are saved too. However, the
+            // primary may have changed in between.
             publish(&log, vec![vec![0, 0]], Bytes::new()).await?;
             let found = client.call(Command::new("EXISTS").key(id.state_key())).await?;
             if found.as_int() == Some(1) { Ok(()) } else { Err(CatalogError::Busy) }
@@ -75,11 +76,12 @@ impl InitialContent {
     }
 }
 
-/// Publishes an author's edits without a room. Returns the last one's position once they are saved.
+/// Publishes an author's edits without opening a room. Waits until they are saved, and returns the log
+/// position of the last edit.
 ///
 /// # Errors
 ///
-/// The cluster fails, or does not save them in time.
+/// The cluster request fails, or the edits are not saved before the timeout.
 pub async fn publish(
     document: &DocumentClient,
     updates: Vec<Vec<u8>>,

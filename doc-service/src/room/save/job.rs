@@ -38,7 +38,7 @@ const TRIES: usize = 6;
 /// while an edit is in flight between them.
 const REPLICA_PAUSES_MS: [u64; 6] = [0, 5, 15, 40, 100, 600];
 
-/// Overall timeout for those attempts.
+/// Overall timeout for the replica's revision to match the room's.
 const REPLICA_DEADLINE: Duration = Duration::from_secs(5);
 
 /// The inputs to a save.
@@ -48,7 +48,8 @@ pub struct SaveJob {
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
-    /// The source of formula values. `None` if the room has no clients, because a replica would keep it open.
+    /// The source of formula values. `None` if the room has no clients, because opening a replica would keep
+    /// the room open.
     pub live_workbooks: Option<Arc<LiveWorkbooks>>,
     /// The history, if the service has an object store.
     pub history: Option<Arc<HistoryStore>>,
@@ -58,16 +59,16 @@ pub struct SaveJob {
     pub id: DocumentId,
     /// The options that the room loaded the document with.
     pub options: DocumentOptions,
-    /// The document's weight, in bytes.
+    /// The document's estimated memory usage, in bytes.
     pub weight: usize,
-    /// This service's name as a lease holder.
+    /// The name that this service uses when it holds the save lease.
     pub holder: String,
-    /// Id of the last log entry in the state that the room wrote or merged last.
+    /// Id of the last log entry covered by the state that the room most recently wrote or merged.
     pub covers: LogId,
     /// The room is guaranteed to have the log up to this entry.
     pub position: LogId,
     /// Whether a new state is needed.
-    pub state: StateNeed,
+    pub state: StateRequirement,
     /// True if the log may be missing some of the document's edits.
     pub doubts_log: bool,
     /// True if the document was edited since the last save.
@@ -80,8 +81,8 @@ pub struct SaveJob {
 
 /// Whether a save must also write the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum StateNeed {
-    /// The snapshot is enough.
+pub enum StateRequirement {
+    /// Only the snapshot needs to be written.
     None,
     /// The log has grown. The lease holder writes the state.
     Wanted,
@@ -132,7 +133,7 @@ struct EncodedState {
 }
 
 impl Capture {
-    /// Captures a document, in time proportional to its weight.
+    /// Captures a document's content. The run time is proportional to the document's size in memory.
     ///
     /// # Errors
     ///
@@ -167,7 +168,7 @@ pub enum SaveOutcome {
     Created,
     /// The document is corrupt and must be reloaded.
     Damaged(String),
-    /// Nothing was written, for this reason. The log still has every edit.
+    /// The save failed for the given reason, and nothing was written. All edits are still in the log.
     Failed(String),
 }
 
@@ -204,7 +205,7 @@ impl SaveJob {
     }
 
     async fn attempt(&mut self) -> Result<SaveOutcome, SaveAbort> {
-        // Read the keys before the log, so the room gets everything their writers had seen.
+        // Read the keys before the log, so that the room receives every edit that the keys reflect.
         let (stored, lease) =
             StoredKeys::read(&self.client, &self.id, lease::acquire(&self.id, &self.holder)).await?;
         let has_lease = lease::is_held(&lease, &self.holder);
@@ -218,14 +219,15 @@ impl SaveJob {
             external_write::ingest(&self.catalog, &self.memory, &self.id).await?;
             return Err(SaveAbort::Again);
         }
-        let with_state = self.state == StateNeed::Urgent || (has_lease && self.state == StateNeed::Wanted);
+        let with_state =
+            self.state == StateRequirement::Urgent || (has_lease && self.state == StateRequirement::Wanted);
         let mut trimmed = self.catch_up(&stored, with_state).await?;
         if self.request(SaveRequest::HasUnlogged).await? {
             self.doubts_log = true;
         }
         trimmed.has_unlogged = self.doubts_log;
         if !with_state && self.doubts_log {
-            self.state = StateNeed::Urgent;
+            self.state = StateRequirement::Urgent;
             return Err(SaveAbort::Again);
         }
         if !with_state && !has_lease {
@@ -262,7 +264,7 @@ impl SaveJob {
         drop(permit);
         let (meta, is_new) = match found {
             MetaLookup::Document(meta) if meta.created > 0 => (meta, false),
-            // An implicitly created document gets its metadata now.
+            // Create the metadata for an implicitly created document.
             _ => (Meta { kind: self.options.kind, ..Meta::default_for(&self.id, now_ms()) }, true),
         };
         if is_new {
@@ -294,7 +296,8 @@ impl SaveJob {
         Ok(SaveOutcome::Written(size))
     }
 
-    /// Sends the room any cluster state and log entries it may lack. Returns what a new state would replace.
+    /// Sends the room any stored state and log entries that it may be missing. Returns the data that a new
+    /// state would replace.
     async fn catch_up(&mut self, stored: &StoredKeys, with_state: bool) -> Result<TrimmedLog, SaveAbort> {
         let log = DocumentClient::new(&self.client, &self.id);
         let covers = stored.covers().unwrap_or(LogId::START);
@@ -303,7 +306,8 @@ impl SaveJob {
         let mut content = match (with_state, covers == self.covers) {
             (false, true) => log.read_log_since(self.position).await?,
             (true, true) => log.read_log_since(covers).await?,
-            // Another service's state may contain edits that the log has lost or never had.
+            // A state written by another service may contain edits that were lost from the log or never
+            // logged.
             (_, false) => log.load().await?,
         };
         if with_state && content.position == covers {
@@ -355,7 +359,7 @@ impl SaveJob {
             },
         };
         let bytes = readable.len() + old.as_bytes().map_or(0, <[u8]>::len);
-        // A word diff takes about as long as loading a document of this weight.
+        // A word diff takes about as long as loading a document of this size.
         let writing = memory::run_or_offload(bytes * 8, move || {
             let mut commands = snapshot::write(&id, kind, &readable, shows, with_state);
             match (kind, old.as_str()) {
@@ -370,8 +374,8 @@ impl SaveJob {
         Ok(writing.await?)
     }
 
-    /// Returns the snapshot of a workbook, as of its capture or later. The replica recalculates only what has
-    /// changed, so its values are preferred.
+    /// Returns a workbook snapshot that is at least as recent as the capture. Prefers the replica's values,
+    /// because the replica only recalculates what has changed.
     async fn csv(&self, captured: Workbook) -> Result<Result<String, ExportError>, task::JoinError> {
         let (needs_values, captured) =
             task::spawn_blocking(move || (has_formulas(&captured), captured)).await?;
@@ -394,7 +398,8 @@ impl SaveJob {
         None
     }
 
-    /// Checks that a state can be loaded. Returns the commands that replace the log with it, and its size.
+    /// Checks that a state can be loaded. Returns the commands that replace the log with the state, along
+    /// with the state's size.
     async fn state_commands(&self, state: EncodedState) -> Result<(Vec<Command>, Size), SaveAbort> {
         let (id, kind, covers) = (self.id.clone(), self.options.kind, self.position);
         let log = DocumentClient::new(&self.client, &self.id);
@@ -420,10 +425,10 @@ impl SaveJob {
     /// Moves a modified document to the top of its list. Returns the command for its metadata.
     async fn record_modified(&self, meta: &Meta, entries: &[LogEntry]) -> Result<Command, SaveAbort> {
         let now = now_ms();
-        // List the document first. The list skips nonexistent documents, but a saved, unlisted one could not
-        // be found.
+        // Add the document to the list first. Entries for nonexistent documents are skipped, whereas a saved
+        // document with no entry could not be found.
         match self.catalog.mark_modified(meta, now).await {
-            // Another client stores something else at the list's key. That must not prevent saving.
+            // Another client has stored unrelated data under the list's key. This must not prevent saving.
             Err(CatalogError::Cluster(ClientError::Server(error))) => {
                 tracing::error!(
                     document = %self.id,

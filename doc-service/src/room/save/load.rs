@@ -3,7 +3,9 @@
 
 use bytes::Bytes;
 use rustidocs_document::update::Update;
-use rustidocs_document::{BadUpdate, Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, rebuild};
+use rustidocs_document::{
+    Document, DocumentKind, DocumentOptions, READ_ONLY_CLIENT, UpdateValidationError, rebuild,
+};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_sheet::document::genesis::genesis;
@@ -39,7 +41,7 @@ pub struct Size {
 }
 
 impl Size {
-    /// Returns a log entry's size. Invalid entries are never applied and have no weight.
+    /// Returns a log entry's size. Invalid entries are never applied, so their memory usage is zero.
     pub fn of_entry(update: &[u8]) -> Size {
         Size { bytes: update.len(), weight: Update::measure(update).map_or(0, |(weight, _)| weight.growth()) }
     }
@@ -55,18 +57,19 @@ impl std::ops::AddAssign for Size {
 /// A document's state and log, with their sizes.
 #[derive(Debug)]
 pub struct MeasuredContent {
-    /// State and log. Empty updates are omitted, unless they make the log long.
+    /// The state and the log. Empty updates are omitted, unless there are enough of them to make the log
+    /// long.
     pub content: CatchUp,
     /// Size of the state.
     pub state: Size,
     /// Size of the log.
     pub log: Size,
-    /// The stored state's state vector.
+    /// The state vector of the stored document.
     pub known: StateVector,
 }
 
 impl MeasuredContent {
-    /// Returns the document's weight, in bytes.
+    /// Returns the document's estimated memory usage, in bytes.
     pub fn weight(&self) -> usize {
         self.state.weight + self.log.weight
     }
@@ -121,7 +124,8 @@ pub struct LoadResult {
     pub culprits: Vec<LogId>,
 }
 
-/// Merges state and log, skipping malformed and malicious entries. A spreadsheet always gets its first sheet.
+/// Merges the state and the log, skipping malformed and malicious entries. For a spreadsheet, also ensures
+/// that the first sheet exists.
 ///
 /// # Errors
 ///
@@ -152,9 +156,9 @@ pub(super) fn merge_as(
     Ok(LoadResult { document: with_first_sheet(rebuilt.document).map_err(corruption_error)?, culprits })
 }
 
-/// Adds the first sheet to a spreadsheet. All clients generate identical bytes for it, and the service sends
-/// it to those that cannot.
-fn with_first_sheet(mut document: Document) -> Result<Document, BadUpdate> {
+/// Adds the first sheet to a spreadsheet. Every client generates a byte-identical update for this sheet, and
+/// the service sends the update to clients that cannot generate it.
+fn with_first_sheet(mut document: Document) -> Result<Document, UpdateValidationError> {
     if document.kind() == DocumentKind::Sheet {
         document.apply(&genesis())?;
     }
@@ -169,7 +173,7 @@ fn corruption_error(why: impl ToString) -> CatalogError {
     CatalogError::Damaged(why.to_string())
 }
 
-/// Loads a document that is not open here, for a reader.
+/// Loads a document for reading when it is not open in this service.
 ///
 /// # Errors
 ///

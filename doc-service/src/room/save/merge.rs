@@ -1,24 +1,25 @@
 //! Derives edits from externally written text: a three-way merge whose base must be inferred.
 //!
-//! A script reads a snapshot and writes new text later. By then, users have typed and newer snapshots exist.
-//! `SET` does not identify the one that the script read, so the *base* is the recent snapshot most similar to
-//! the written text. Only the diff from the base is applied, which preserves users' later insertions and
-//! deletions.
+//! A script reads a snapshot and writes new text later. In the meantime, users may have made edits that
+//! produced newer snapshots. `SET` does not identify the snapshot that the script read, so the recent
+//! snapshot most similar to the written text is used as the *merge base*. Only the diff from the merge base
+//! is applied, which preserves users' later insertions and deletions.
 //!
-//! Earlier `SET` values count as seen in every base, so among scripts the last write wins, as in Redis.
+//! Changes from earlier `SET` commands are included in every merge base, so when several scripts write, the
+//! last write wins, as in Redis.
 
 use rustidocs_runtime::time::Duration;
 
 use super::changes::{self, Hunk, SnapshotDiff};
 
-/// A snapshot replaced within this time can be the base of any similar text. An older snapshot must be very
-/// similar, and the diff must not consist only of deletions.
+/// A snapshot that was replaced within this period can serve as the merge base for any similar text. An older
+/// snapshot only qualifies if it is very similar and the diff does not consist solely of deletions.
 const RECENT: Duration = Duration::from_secs(30);
 
-/// Maximum total size of the snapshots to compare, in bytes. Takes a third of a second.
+/// Maximum total size of the snapshots to compare, in bytes. Comparing this much takes a third of a second.
 const COMPARED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Maximum number of counters in a [`Sketch`].
+/// Maximum number of counters in a [`SimilaritySketch`].
 const COUNTERS_MAX: usize = 1 << 22;
 
 /// Externally written text, with the document context.
@@ -28,9 +29,9 @@ pub(crate) struct ExternalWrite<'a> {
     pub(crate) text: &'a str,
     /// The document's current text.
     pub(crate) current: &'a str,
-    /// Reverse diffs from `current`. The first leads to the overwritten snapshot.
+    /// Reverse diffs starting from `current`. Applying the first one yields the overwritten snapshot.
     pub(crate) changes: &'a [SnapshotDiff],
-    /// True if the document was edited since that snapshot.
+    /// True if the document has been edited since the overwritten snapshot was taken.
     pub(crate) is_edited: bool,
     /// The current time, in Unix milliseconds.
     pub(crate) now_ms: u64,
@@ -48,7 +49,7 @@ impl ExternalWrite<'_> {
         if changes.next().is_none_or(|first| !weave.undo(first)) {
             return Weave::from_text(self.current);
         }
-        let sketch = Sketch::from_text(self.text, self.current.len());
+        let sketch = SimilaritySketch::from_text(self.text, self.current.len());
         let only_deletes = is_subsequence(self.text, weave.seen());
         let (mut least, mut base) = (sketch.compare(weave.seen()).distance(), weave.clone());
         let mut compared = 0;
@@ -82,11 +83,11 @@ struct Weave(Vec<Byte>);
 #[derive(Debug, Clone, Copy)]
 struct Byte {
     value: u8,
-    /// True if it is in the current text.
+    /// True if the byte is in the current text.
     is_current: bool,
-    /// True if it is in the earlier snapshot.
+    /// True if the byte is in the earlier snapshot.
     is_earlier: bool,
-    /// True if it is in that snapshot after applying all later `SET` changes.
+    /// True if the byte is in the earlier snapshot after applying all later `SET` changes.
     is_seen: bool,
 }
 
@@ -100,7 +101,8 @@ impl Weave {
         self.0.iter().filter(|byte| byte.is_seen).map(|byte| byte.value)
     }
 
-    /// Steps back by one change. Returns false if it does not apply, which leaves the weave unusable.
+    /// Steps back by one change. Returns false if the change does not apply, in which case the [`Weave`] can
+    /// no longer be used.
     fn undo(&mut self, change: &SnapshotDiff) -> bool {
         let mut woven = Vec::with_capacity(self.0.len());
         let mut hunks = change.hunks.iter().peekable();
@@ -130,7 +132,7 @@ impl Weave {
         at == change.bytes && hunks.next().is_none()
     }
 
-    /// Applies the difference between the seen text and `written` to the current text.
+    /// Diffs `written` against the merge base, and applies the result to the current text.
     fn apply(&self, written: &str) -> (String, Vec<Hunk>) {
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
         let mut wanted = changes::hunks(&text(self.seen().collect()), written).into_iter().peekable();
@@ -169,7 +171,7 @@ impl Weave {
 
 /// Counts of a string's eight-byte n-grams, by hash. Unlike words, they exist in every language, and they
 /// rarely match by chance. Case-insensitive.
-struct Sketch {
+struct SimilaritySketch {
     counters: Vec<u32>,
     runs: usize,
 }
@@ -182,18 +184,18 @@ struct Similarity {
 }
 
 impl Similarity {
-    /// An n-gram unique to the text counts double. If a newer snapshot has it, the script probably read that
-    /// one.
+    /// An n-gram that occurs only in the written text counts double, because if a newer snapshot contains it,
+    /// the script probably read that snapshot.
     fn distance(&self) -> usize {
         2 * (self.text - self.shared) + (self.base - self.shared)
     }
 }
 
-impl Sketch {
+impl SimilaritySketch {
     /// Builds a sketch for comparison with strings of about `other_bytes` bytes.
-    fn from_text(text: &str, other_bytes: usize) -> Sketch {
+    fn from_text(text: &str, other_bytes: usize) -> SimilaritySketch {
         let length = (16 * (text.len() + other_bytes + 64)).next_power_of_two().min(COUNTERS_MAX);
-        let mut sketch = Sketch { counters: vec![0; length], runs: 0 };
+        let mut sketch = SimilaritySketch { counters: vec![0; length], runs: 0 };
         for counter in counters_of(text.bytes(), length) {
             sketch.counters[counter] += 1;
             sketch.runs += 1;

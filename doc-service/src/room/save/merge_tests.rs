@@ -93,7 +93,7 @@ fn script_that_read_latest_snapshot_can_delete_and_replace() {
 }
 
 #[test]
-fn old_snapshot_is_used_as_base_only_for_derived_text() {
+fn old_snapshot_is_merge_base_only_for_text_derived_from_it() {
     let snapshots = ["# Plan\nWe meet on Monday.\n", "# Plan\nWe meet on Monday.\nBring tea.\n"];
     let later = |seconds| Scenario::from_snapshots(&snapshots).advance(seconds);
     assert_eq!(later(300).set("# Plan\nWe meet on Monday!\n"), "# Plan\nWe meet on Monday!\nBring tea.\n");

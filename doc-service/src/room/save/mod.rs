@@ -10,7 +10,7 @@
 //!
 //! # Snapshot and state
 //!
-//! An edit is *saved* as soon as the log has it. A save only writes what is derived from the log:
+//! An edit is *saved* as soon as it is stored in the log. A save job only writes data derived from the log:
 //!
 //! - The **snapshot** is the readable content. It is taken from the open document a few seconds after a
 //!   change.
@@ -24,10 +24,10 @@
 //! gets the whole log before a state is written, so an edit is in the state before its entry is trimmed, even
 //! if its message was lost. The state is test-loaded before it is written.
 //!
-//! State, snapshot and trimming form one transaction, which succeeds only if no one else has saved since this
-//! save began (`WATCH`). A service that was paused therefore finds a different state. It merges that, reads
-//! the subsequent log, and only then writes. Each state covers more of the log than the last, so its header
-//! is unique.
+//! The state and snapshot are written and the log is trimmed in one transaction, which only succeeds if no
+//! other service has saved since this save began (`WATCH`). A service that resumes after a pause therefore
+//! detects that the stored state has changed. It merges the new state and reads the rest of the log before
+//! writing. Each state covers more of the log than the previous one, so its header is unique.
 
 pub mod changes;
 pub mod external_write;

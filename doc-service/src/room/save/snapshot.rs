@@ -33,7 +33,8 @@ pub struct StoredKeys {
 }
 
 impl StoredKeys {
-    /// Reads the keys. `more` are commands for the same transaction; their replies are returned too.
+    /// Reads the keys. The commands in `more` run in the same transaction, and their replies are also
+    /// returned.
     ///
     /// # Errors
     ///
@@ -69,7 +70,8 @@ impl StoredKeys {
         StoredState::decode_header(self.values[2].as_bytes()?).ok()
     }
 
-    /// Returns the end of the history, if it reaches the state.
+    /// Returns the position at which the history ends, provided that the history extends up to the stored
+    /// state.
     pub fn history(&self) -> Option<HistoryProgress> {
         HistoryProgress::read(self.values[0].field(PROGRESS_FIELD).and_then(Value::as_str), self.covers()?)
     }
@@ -81,7 +83,7 @@ impl StoredKeys {
     }
 
     /// Returns true if another client wrote the readable key. A document without a digest may have been saved
-    /// by an older service, in which case the value is the service's own.
+    /// by an older version of the service, in which case the value is not an external write.
     ///
     /// # Errors
     ///

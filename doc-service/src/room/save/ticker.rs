@@ -8,7 +8,8 @@ use crate::runtime::ticker::TickOrigin;
 /// less often.
 const PAUSE_PER_SAVE: u32 = 4;
 
-/// Maximum cooldown after a save. A very slow save was just waiting for the cluster.
+/// Maximum cooldown after a save. It is capped because a very slow save spends its time waiting for the
+/// cluster.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// A document's save timer.
@@ -38,7 +39,8 @@ impl Ticker {
         self.due_at = Some(now);
     }
 
-    /// Returns the time at which [`Ticker::start`] starts a save, unless one is running.
+    /// Returns the time at which [`Ticker::start`] will start the next save, or `None` if a save is already
+    /// running.
     pub fn next_at(&self) -> Option<Instant> {
         self.due_at.filter(|_| self.started_at.is_none()).map(|due_at| due_at.max(self.not_before))
     }

@@ -1,24 +1,25 @@
-//! Edits from the room's own clients: each is validated, applied and published, or its client is rejected.
+//! Handles edits from the room's own clients. A valid edit is applied and published. An invalid edit causes
+//! its client to be disconnected.
 
 use bytes::Bytes;
 use rustidocs_document::update::Update;
-use rustidocs_document::{ApplyOutcome, BadUpdate};
+use rustidocs_document::{ApplyOutcome, UpdateValidationError};
 use rustidocs_runtime::time::Instant;
 use shared::limits::UPDATE_CLIENTS_MAX;
 use shared::protocol::{Message, StateVector};
 
 use super::{Effects, Publication, Room, encode_message};
 use crate::room::echo;
-use crate::room::participants::{Gap, ParticipantId};
+use crate::room::participants::{ClockGap, ParticipantId};
 use crate::room::request::{NOTHING, ValidatedEdit};
 use crate::runtime::outbox::CloseReason;
 
 impl Room {
-    /// Drops a read-only client's sync reply. If it contains an edit, the client is notified once. It stays
-    /// connected, because it may have made the edit while it could write, or received it from a more
-    /// up-to-date room.
+    /// Discards a read-only client's sync reply. If the reply contains an edit, the client is notified once.
+    /// The client stays connected, because it may have made the edit while it still had write access, or
+    /// received the edit from a more up-to-date room.
     ///
-    /// Otherwise, it is notified once everything so far is saved.
+    /// If the reply contains no edit, the client is notified once all edits so far are saved.
     pub(super) fn echo(&mut self, from: ParticipantId, update: &[u8], now: Instant) {
         let Some(reader) = self.participants.get_mut(from) else { return };
         if echo::is_known(&self.document, update) {
@@ -43,7 +44,7 @@ impl Room {
             author.weight_behind = edit.weight_behind;
         }
         if self.document.pending_updates().next().is_some() {
-            // Edits that were waiting for this one are published with it.
+            // Pending edits that depend on this edit are published along with it.
             match self.document.accept_with_delta(&edit.update) {
                 Ok((ApplyOutcome::Waits, _)) => self.record_gap(from, &edit.saves, taken_edits, now, out),
                 Ok((_, news)) => self.publish_new_part(from, news, edit.saves, now, out),
@@ -90,8 +91,8 @@ impl Room {
         }
     }
 
-    /// Handles an edit that depends on an unknown one by requesting all missing edits. `taken_edits` is the
-    /// number of the client's edits applied so far.
+    /// Handles an edit with a missing dependency by requesting all missing edits. `taken_edits` is the number
+    /// of the client's edits applied so far.
     fn record_gap(
         &mut self,
         from: ParticipantId,
@@ -110,13 +111,14 @@ impl Room {
             }
             return;
         }
-        author.gap = Some(Gap { edits_before: taken_edits, untaken: untaken.clone(), asked_at: now });
+        author.gap = Some(ClockGap { edits_before: taken_edits, untaken: untaken.clone(), asked_at: now });
         self.participants.send(from, &[self.step_1()]);
         self.awaits_client = true;
         out.read_log = true;
     }
 
-    /// Publishes only the new part of an update, because a step 2 repeats every deletion in the document.
+    /// Publishes only the new part of an update, because a sync step 2 message repeats every deletion in the
+    /// document.
     fn publish_new_part(
         &mut self,
         from: ParticipantId,
@@ -151,13 +153,14 @@ impl Room {
         out.publish.push(Publication { update, author: author.unwrap_or_default() });
     }
 
-    fn reject(&mut self, from: ParticipantId, bad: &BadUpdate, out: &mut Effects) {
+    fn reject(&mut self, from: ParticipantId, bad: &UpdateValidationError, out: &mut Effects) {
         self.participants.close(from, CloseReason::Refused(bad.to_string()));
         out.broken |= self.document.is_broken();
     }
 
-    /// Closes a client whose edit cannot be applied, and returns true. The document may be too large,
-    /// counting the weight `begun` that others have yet to send, or corrupt through no fault of the client.
+    /// Disconnects the client and returns true if its edit cannot be applied. This happens if the document
+    /// would be too large, including the `begun` bytes that other clients' partially sent edits will still
+    /// add, or if the document is already corrupt.
     fn close_if_inadmissible(
         &mut self,
         from: ParticipantId,
@@ -171,7 +174,7 @@ impl Room {
             CloseReason::reloading()
         } else {
             match self.size.admit(growth, inserts.is_empty(), now) {
-                // A client with nothing new can stay in a full document.
+                // A client with no new edits can stay connected even if the document is full.
                 Err(reason) if !echo::is_known(&self.document, &edit.update) => reason,
                 _ => return false,
             }

@@ -6,9 +6,9 @@
 //! author. Remote edits are applied and relayed as they arrive on the channel. All edits are merged, so
 //! duplicates are harmless.
 //!
-//! An edit can only be validated once its dependencies are known, so the room never relays one with missing
-//! dependencies. If a client sends one, the room requests the missing edits instead of applying it. One from
-//! the channel or log is relayed as soon as it can be applied.
+//! An edit can only be validated once its dependencies are available, so the room never relays an edit with
+//! missing dependencies. If the edit comes from a client, the room requests the dependencies instead of
+//! applying it. If it comes from the channel or the log, it is relayed as soon as it can be applied.
 //!
 //! # Layout
 //!
@@ -22,7 +22,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::{
-    ApplyOutcome, BadUpdate, ClockRange, Document, DocumentKind, READ_ONLY_CLIENT, validate,
+    ApplyOutcome, ClockRange, Document, DocumentKind, READ_ONLY_CLIENT, UpdateValidationError, validate,
 };
 use rustidocs_runtime::client::document::LogEntry;
 use rustidocs_runtime::time::{Duration, Instant};
@@ -86,7 +86,7 @@ pub struct Room {
     size: DocumentSize,
     unlogged: UnloggedUpdates,
     changed: bool,
-    /// True if the document is missing updates that overflowed.
+    /// True if updates were dropped because too many were pending.
     overflowed: bool,
     /// True if a client may have a gap or a pending liveness check.
     awaits_client: bool,
@@ -94,9 +94,9 @@ pub struct Room {
 
 #[derive(Debug)]
 struct StoredDocument {
-    /// The reply for clients with no content. They all share these bytes.
+    /// The sync step 2 reply for clients whose document is empty. The buffer is shared between those clients.
     step_2: Bytes,
-    /// The update within that reply.
+    /// The update contained in `step_2`.
     update: Bytes,
     known: StateVector,
 }
@@ -163,8 +163,8 @@ impl Room {
             .map_or_else(|| self.document.encode_since(&StateVector::new()).map(Bytes::from), Ok)
     }
 
-    /// Adds a client. Sends it a step 1, so it replies with everything the room lacks, and the other clients'
-    /// awareness states.
+    /// Adds a client and sends it a sync step 1 and the other clients' awareness states. The client replies
+    /// with any edits that the room is missing.
     ///
     /// # Errors
     ///
@@ -279,14 +279,14 @@ impl Room {
         }
     }
 
-    /// Applies log entries in order. New ones were missed on the channel, as the room's own edits may have
-    /// been.
+    /// Applies log entries in order. Any entry that is new to the document was missed on the channel. The
+    /// echoes of the room's own edits may have been missed too.
     pub fn read(&mut self, entries: &[LogEntry], now: Instant, out: &mut Effects) {
         let mut relay = Vec::new();
         for LogEntry { update, author, .. } in entries {
             self.unlogged.record_logged(update);
             if self.in_flight.mark_seen(update, now).is_some() {
-                // The edit will no longer be echoed. If it is, it is stale.
+                // Stop waiting for this edit's echo. If the echo still arrives, it is treated as stale.
                 relay.push(with_author(update, author).into());
                 continue;
             }
@@ -296,14 +296,14 @@ impl Room {
                     self.record_applied(&news);
                 }
                 Ok((_, None)) => {}
-                Err(BadUpdate::NoRoom) => self.overflowed = true,
+                Err(UpdateValidationError::NoRoom) => self.overflowed = true,
                 Err(bad) => self.on_bad_update(&bad, out),
             }
         }
         self.participants.send_all(&relay);
     }
 
-    /// Merges the state that another service has saved. New edits in it were missed on the channel.
+    /// Merges a state saved by another service. Any new edits that it contains were missed on the channel.
     pub fn read_state(&mut self, state: &[u8], out: &mut Effects) {
         self.unlogged.clear();
         match self.document.merge_snapshot(state) {
@@ -406,7 +406,7 @@ impl Room {
         &self.size
     }
 
-    /// Returns the size of the document, to record a measurement.
+    /// Returns a mutable reference to the document size, for recording a measurement.
     pub fn size_mut(&mut self) -> &mut DocumentSize {
         &mut self.size
     }
@@ -464,9 +464,9 @@ impl Room {
             self.metrics.seen.observe(took);
             return unchanged;
         }
-        // Clients have the document's edits, or get them when echoed. If an update repeats known edits,
-        // possibly with different content, relay only its new part. Otherwise clients could diverge from the
-        // document when two different edits share an id.
+        // Clients either already have the document's edits or will receive them when they are echoed. If an
+        // update repeats known edits, possibly with different content, relay only its new part. Otherwise,
+        // clients could diverge from the document when two different edits share an id.
         let may_repeat = self.may_repeat(update);
         let applied = if may_repeat || self.document.pending_updates().next().is_some() {
             self.document.apply_with_delta(update)
@@ -475,8 +475,9 @@ impl Room {
         };
         let (applied, news) = match applied {
             Ok(applied) => applied,
-            Err(BadUpdate::NoRoom) => {
-                // Too many updates are pending. This one is in the log, and the room reloads from there.
+            Err(UpdateValidationError::NoRoom) => {
+                // Too many updates are pending. This update is also in the log, so the room recovers it by
+                // reloading.
                 self.overflowed = true;
                 return Relay::Nothing;
             }
@@ -491,8 +492,8 @@ impl Room {
                 out.read_log = true;
                 (payload.slice_ref(update), Relay::Nothing)
             }
-            // The log has different bytes, so the next save writes the state. A later log reader could treat
-            // the removed part differently.
+            // The applied update differs from the logged one, so the next save must write the state.
+            // Otherwise, a later reader of the log could handle the removed part differently.
             (ApplyOutcome::Cleaned(cleaned), news) => {
                 (Bytes::copy_from_slice(&cleaned), Relay::Instead(news.unwrap_or(cleaned)))
             }
@@ -506,13 +507,14 @@ impl Room {
         relay
     }
 
-    /// Returns true if an update has known edits, or only deletions, which may be known too.
+    /// Returns true if an update may repeat earlier changes: it either contains edits that were already
+    /// applied, or consists only of deletions.
     fn may_repeat(&self, update: &[u8]) -> bool {
         let is_known = |range: &ClockRange| range.start < self.document.clock(range.client);
         validate(update).is_ok_and(|facts| facts.clocks.is_empty() || facts.clocks.iter().any(is_known))
     }
 
-    fn on_bad_update(&mut self, bad: &BadUpdate, out: &mut Effects) {
+    fn on_bad_update(&mut self, bad: &UpdateValidationError, out: &mut Effects) {
         tracing::debug!(%bad, "skipped an update from the channel or log");
         self.metrics.bad_messages_total.inc();
         out.broken |= self.document.is_broken();
@@ -541,7 +543,7 @@ enum Relay {
     /// Relay this update instead, either because clients without the same checks would diverge on the
     /// original, or because other updates were waiting for it.
     Instead(Vec<u8>),
-    /// Do not relay it.
+    /// Do not relay the update.
     Nothing,
 }
 

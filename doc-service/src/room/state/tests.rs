@@ -160,7 +160,7 @@ async fn malicious_edit_is_rejected_before_reaching_others() {
     let author = room.join(mallory.clone(), false).unwrap();
     room.join(ana.clone(), false).unwrap();
     messages(&ana).await.unwrap();
-    // The edit's left neighbor is in another type.
+    // The edit's left neighbor belongs to a different Yjs shared type.
     let map = [1, 2, 7, 0, 40, 1, 1, b'm', 1, b'k', 1, 119, 1, b'v', 0x84, 7, 0, 1, b'x', 0];
     let first =
         ValidatedEdit { update: Bytes::copy_from_slice(&map), saves: StateVector::new(), weight_behind: 0 };
@@ -226,7 +226,7 @@ async fn only_last_caret_move_per_user_in_a_batch_is_relayed() {
 }
 
 #[tokio::test]
-async fn missed_edits_are_relayed_once_when_read() {
+async fn missed_edits_are_relayed_once_after_log_read() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     room.join(outbox.clone(), false).unwrap();
@@ -258,7 +258,7 @@ async fn lost_local_edit_is_relayed_on_log_read_or_timeout() {
     room.tick(now + Duration::from_secs(29), &mut Effects::default());
     room.tick(now + Duration::from_secs(30), &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), [on_channel(&second.update)]);
-    // If they arrive late, no one receives them twice.
+    // If the echoes arrive late, no client receives the edits twice.
     let late =
         [on_channel(&first.update), on_channel(&second.update), on_channel(&type_text(&doc, "!").update)];
     room.on_channel_messages(&late, now, &mut Effects::default());
@@ -276,7 +276,7 @@ async fn clients_match_document_when_edit_ids_collide() {
     let (doc, liar) = (Doc::with_client_id(1), Doc::with_client_id(1));
     let honest = type_text(&doc, "true");
     room.request(author, RoomRequest::Edit(honest.clone()), now, &mut Effects::default());
-    // It extends past the first one, and that part is new.
+    // The colliding edit is longer than the first edit, and the extra part is new.
     let mut twin = type_text(&liar, "lies").update.to_vec();
     let more = type_text(&liar, " and more").update;
     twin = yrs::merge_updates_v1([&twin[..], &more[..]]).unwrap();
@@ -357,7 +357,7 @@ async fn unloaded_room_serves_the_stored_state() {
 }
 
 #[tokio::test]
-async fn pending_log_entry_is_not_a_change() {
+async fn pending_log_entry_does_not_mark_document_as_changed() {
     let (mut room, now) = room();
     let doc = Doc::with_client_id(1);
     type_text(&doc, "lost ");
@@ -367,7 +367,7 @@ async fn pending_log_entry_is_not_a_change() {
 }
 
 #[tokio::test]
-async fn client_that_sends_an_impossible_edit_is_disconnected() {
+async fn client_that_sends_an_invalid_edit_is_disconnected() {
     let (mut room, now) = room();
     let (mallory, ana) = (Outbox::new(), Outbox::new());
     let author = room.join(mallory.clone(), false).unwrap();
@@ -415,7 +415,7 @@ async fn full_room_rejects_clients_and_full_document_rejects_edits() {
         assert_eq!(out, Effects::default());
     }
     assert!(matches!(messages(&ana).await, Err(CloseReason::TooBig(..))));
-    // A snapshot has shown that the document is shorter, and one client has left.
+    // The document is measured again at a snapshot and turns out to be smaller. One client has also left.
     room.size_mut().record_measurement(Size::default(), Size::default(), now);
     room.leave(author, now, &mut Effects::default());
     let ben = room.join(Outbox::new(), false).unwrap();

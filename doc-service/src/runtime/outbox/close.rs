@@ -1,8 +1,9 @@
 //! Reasons to close a client connection: WebSocket close codes and messages.
 //!
 //! The service only closes a connection if it cannot continue correctly. Individual messages are rejected
-//! without closing. y-websocket reconnects after every code except 4400 to 4499, so the service uses those
-//! exactly when reconnecting would not help. Their last three digits correspond to an HTTP status.
+//! without closing the connection. y-websocket reconnects after every close code except 4400 to 4499, so the
+//! service uses that range if and only if reconnecting would not help. The last three digits of these codes
+//! correspond to an HTTP status.
 
 use std::fmt;
 
@@ -11,11 +12,11 @@ use std::fmt;
 pub enum CloseReason {
     /// 1001: the service is shutting down.
     GoingAway,
-    /// 1013: the client timed out, without even answering a ping.
+    /// 1013: the client timed out and did not respond to a ping.
     Idle,
-    /// 1013: the client reads more slowly than others write.
+    /// 1013: the client cannot keep up with the messages sent to it.
     TooSlow,
-    /// 1013: the client's large message is too slow and blocks others.
+    /// 1013: the client is sending a large message too slowly, which blocks other clients.
     SlowMessage,
     /// 1013: edits cannot be logged right now. The client keeps them and reconnects. Holds the cause.
     ClusterAway(String),
@@ -23,11 +24,11 @@ pub enum CloseReason {
     Full(&'static str),
     /// 4400: not a y-protocols message, or its update is malformed or malicious. Holds the reason.
     Refused(String),
-    /// 4401: the client has no valid token, or no longer has one. Holds the reason.
+    /// 4401: the client's token is missing, invalid or no longer valid. Holds the reason.
     NoRight(String),
     /// 4403: the client is read-only.
     ReadOnly,
-    /// 4403: the client's token has a different scope. Holds the reason.
+    /// 4403: the request is outside the scope of the client's token. Holds the reason.
     Elsewhere(String),
     /// 4404: the URL does not identify a document. Holds the reason.
     BadAddress(String),

@@ -52,7 +52,7 @@ struct Queue {
     closed: Option<CloseReason>,
 }
 
-/// Channel messages that only some clients understand.
+/// Optional channel message types that only some clients support.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Extras {
     /// Only y-protocols messages.
@@ -88,7 +88,7 @@ impl Outbox {
         Outbox::default()
     }
 
-    /// Creates an empty outbox with the client's received byte counter.
+    /// Creates an empty outbox that uses the given counter of bytes received from the client.
     pub fn with_counter(received: Arc<AtomicU64>) -> Outbox {
         Outbox { shared: Arc::new(Shared { received, ..Shared::default() }) }
     }
@@ -98,7 +98,7 @@ impl Outbox {
         Outbox { shared: Arc::new(Shared { received, extras, ..Shared::default() }) }
     }
 
-    /// Returns what the client accepts besides y-protocols messages.
+    /// Returns the message types that the client accepts in addition to y-protocols messages.
     pub fn extras(&self) -> Extras {
         self.shared.extras
     }
@@ -111,8 +111,8 @@ impl Outbox {
     /// Queues messages, in order. Returns false if the outbox is closed. A full outbox closes itself as
     /// [`CloseReason::TooSlow`].
     ///
-    /// It is full once more than [`OUTBOX_BYTES_MAX`] bytes are queued, so an empty outbox accepts a message
-    /// of any size.
+    /// The outbox only counts as full once more than [`OUTBOX_BYTES_MAX`] bytes are queued, so an empty
+    /// outbox accepts a message of any size.
     pub fn push(&self, messages: &[Bytes]) -> bool {
         let mut queue = self.shared.queue.lock();
         if queue.closed.is_some() {
@@ -132,7 +132,8 @@ impl Outbox {
         true
     }
 
-    /// Queues an awareness message last. Its states replace pending ones for the same clients.
+    /// Adds an awareness message to the end of the queue. Its states replace any pending states for the same
+    /// clients.
     pub fn push_awareness(&self, message: &Bytes) {
         let mut queue = self.shared.queue.lock();
         if queue.closed.is_none() {
@@ -181,7 +182,8 @@ impl Outbox {
         }
     }
 
-    /// Waits for work and takes all of it. Cancel safe. Only one task can wait at a time.
+    /// Waits for the writer's next action, draining all queued frames. Cancel safe. Only one task can wait at
+    /// a time.
     pub async fn wait(&self) -> WriterAction {
         loop {
             if let Some(waiting) = self.take() {

@@ -13,9 +13,10 @@ pub(super) enum PendingAwareness {
     /// Nothing is pending.
     #[default]
     Nothing,
-    /// One message, shared with other receivers. A client that reads fast enough never has more.
+    /// A single message, shared with other receivers. A client that keeps up never has more than one pending.
     One(Bytes),
-    /// Several messages, as the latest state of each client. The states are slices of the messages.
+    /// Several messages, reduced to the latest state of each client. The states are slices of the original
+    /// messages.
     Several(BTreeMap<ClientId, PendingAwarenessState>),
 }
 
@@ -27,7 +28,7 @@ pub(super) struct PendingAwarenessState {
 }
 
 impl PendingAwareness {
-    /// Adds a later message.
+    /// Merges a newer message into the pending states.
     pub(super) fn add(&mut self, message: &Bytes) {
         let mut states = match std::mem::take(self) {
             PendingAwareness::Nothing => {

@@ -20,7 +20,8 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 
 use crate::store::webhooks::Webhooks;
 
-/// Alphabet for generated ids. It has no vowels, so ids form no words, and no lookalike characters.
+/// Alphabet for generated ids. It excludes lookalike characters, and also vowels so that ids cannot spell
+/// words.
 const ID_LETTERS: &[u8] = b"23456789bcdfghjkmnpqrstvwxyz";
 /// 28^16 is more than 2^76, so ids cannot be guessed and do not collide.
 const ID_LENGTH: usize = 16;
@@ -38,14 +39,14 @@ pub struct Catalog {
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewDocument {
-    /// `text` or `sheet`. Use `text` for other Yjs apps' documents.
+    /// `text` or `sheet`. Use `text` for documents of other Yjs apps.
     #[schema(value_type = DocumentKind)]
     pub kind: String,
     /// The document id. Generated if omitted.
     pub id: Option<String>,
     /// The title. Defaults to the id.
     pub title: Option<String>,
-    /// The workspace that lists the document, if not the default.
+    /// The workspace that the document belongs to. Omit it to use the default workspace.
     pub workspace: Option<String>,
     /// The folder, such as `Projects/2026`.
     pub folder: Option<String>,
@@ -86,7 +87,7 @@ impl Catalog {
         Ok(Meta { kind, title, workspace, folder, keep_deleted, ..Meta::default_for(&id, now_ms()) })
     }
 
-    /// Creates a document, with these commands writing its content. Removes any tombstone for the id.
+    /// Creates a document, using the given commands to write its content. Removes any tombstone for the id.
     ///
     /// # Errors
     ///
@@ -99,7 +100,7 @@ impl Catalog {
         Ok(())
     }
 
-    /// Adds metadata to an implicitly created text document, unless it already has some.
+    /// Creates metadata for an implicitly created text document, unless the metadata already exists.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! Commands that archive the entries a save trims from the log.
+//! Builds the commands that archive log entries when a save trims them.
 
 use std::sync::atomic::Ordering;
 
@@ -17,11 +17,11 @@ pub const PROGRESS_FIELD: &str = "history";
 /// The end of a document's history. Serialized as three space-separated fields.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct HistoryProgress {
-    /// The history has all entries up to this one.
+    /// The last log entry included in the history.
     end: LogId,
-    /// Bytes since an upload was last requested.
+    /// Number of bytes archived since an upload was last requested.
     batch_bytes: usize,
-    /// Bytes of edits since the last state in the history.
+    /// Size of the edits archived since the last full state in the history, in bytes.
     replay_bytes: usize,
 }
 
@@ -30,11 +30,12 @@ pub struct HistoryProgress {
 pub struct TrimmedLog {
     /// The position of the old state.
     pub from: LogId,
-    /// The history up to that point, or `None` if incomplete, such as when it is just starting.
+    /// The history's progress up to `from`, or `None` if the history is incomplete, for example because it
+    /// has only just started.
     pub progress: Option<HistoryProgress>,
     /// The old state, if there is one and the history needs it.
     pub old_state: Option<Bytes>,
-    /// The entries after it.
+    /// The log entries after the old state.
     pub entries: Vec<LogEntry>,
     /// True if the new state may contain unlogged edits.
     pub has_unlogged: bool,
@@ -51,8 +52,8 @@ impl HistoryProgress {
 }
 
 impl HistoryStore {
-    /// Returns the commands for the transaction that writes a state at `to`, and whether an upload is then
-    /// due.
+    /// Returns the archive commands to add to the transaction that writes a state at `to`, and whether an
+    /// upload is due afterward.
     pub fn archive_commands(
         &self,
         id: &DocumentId,

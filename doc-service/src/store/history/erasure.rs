@@ -1,7 +1,7 @@
 //! Erases permanently deleted data from the nodes' files, and records revocations.
 //!
-//! A node's log retains a deleted key's old values until it is rewritten. An object in `erase/` requests the
-//! rewrite, so the request survives a crash.
+//! A node's log retains the old values of a deleted key until the log is rewritten. The rewrite request is
+//! stored as an object in `erase/`, so that it survives a crash.
 
 use std::sync::atomic::Ordering;
 
@@ -33,7 +33,7 @@ impl HistoryStore {
         self.store.put(&format!("{ERASE}/{:016x}", rng::random_u64()), Bytes::new()).await
     }
 
-    /// Makes every node rewrite its files, if a rewrite is requested and due.
+    /// Triggers a file rewrite on every node, if one has been requested and the minimum interval has elapsed.
     ///
     /// # Errors
     ///

@@ -46,8 +46,8 @@ impl HistoryStore {
         }
     }
 
-    /// Copies the images that the source text references to another document. Removed images are skipped,
-    /// because readers cannot see old versions.
+    /// Copies images to another document if the source text still references them. Removed images are
+    /// skipped, because read-only users have no access to old versions.
     ///
     /// # Errors
     ///

@@ -1,14 +1,16 @@
 //! Document history: versions and the trash (`docs/using/history.md`, `docs/decisions/history.md`).
 //!
-//! The history is a document's permanent log: every edit with its time and author. A version is a position in
-//! it. A save that trims the log moves the entries to an adjacent hash in the same transaction, and from
-//! there they go to the object store. They thus survive crashes, and typing never waits for the store.
+//! The history is a document's permanent log, recording every edit with its timestamp and author. A version
+//! is a position in the history. When a save trims the log, the same transaction moves the trimmed entries to
+//! a separate hash, from which they are later uploaded to the object store. The entries therefore survive
+//! crashes, and editing never blocks on the object store.
 //!
 //! # Layout
 //!
 //! - [`store`]: the object store. `part`: history parts and their encoding.
 //! - [`archive`]: archives trimmed entries. `upload`: moves them to the store.
-//! - [`timeline`]: all of a document's parts, wherever stored. [`versions`]: the listed positions.
+//! - [`timeline`]: all parts of a document's history, wherever they are stored. [`versions`]: the positions
+//!   that are listed as versions.
 //! - [`trash`]: deleted documents. [`erasure`]: erases their residual data.
 //! - `images`: a text document's images, which share its history's directory and lifetime.
 
@@ -53,19 +55,20 @@ pub struct HistoryStore {
 }
 
 impl HistoryStore {
-    /// Starts with no pending uploads.
+    /// Creates a history store with no pending uploads.
     pub fn new(client: Client, store: Store) -> HistoryStore {
         let (uploads, has_uploads, waiting_bytes, rewritten_ms) = Default::default();
         HistoryStore { client, store, uploads, has_uploads, waiting_bytes, rewritten_ms }
     }
 }
 
-/// Returns a short name for an id, which may be too long for a file name.
+/// Returns a short digest of a document id, because the id itself may be too long for a file name.
 fn digest(id: &str) -> String {
     format!("{:x}", Sha1::digest(id))
 }
 
-/// Returns a document's history directory. A later document with the same id gets a different one.
+/// Returns a document's history directory. If the id is reused later, the new document has a different
+/// directory.
 pub fn history_dir(id: &str, created_ms: u64) -> String {
     format!("{DOCUMENTS}/{}-{created_ms}", digest(id))
 }

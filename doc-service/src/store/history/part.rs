@@ -15,7 +15,8 @@ use crate::store::catalog::CatalogError;
 /// Identifies a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum HistoryPart {
-    /// The document with all entries up to this one, and possibly a few later ones.
+    /// A full document state that includes all log entries up to this position, and possibly a few later
+    /// ones.
     State(LogId),
     /// All entries after `from`, up to `to`.
     Edits { from: LogId, to: LogId },

@@ -28,7 +28,7 @@ const DEADLINE: Duration = Duration::from_secs(20);
 pub enum StoreAddress {
     /// A local directory.
     Folder(PathBuf),
-    /// `s3://BUCKET/PREFIX`. The rest comes from the `AWS_…` variables.
+    /// `s3://BUCKET/PREFIX`. The remaining settings come from the `AWS_…` environment variables.
     S3 {
         /// The bucket name.
         bucket: String,
@@ -81,7 +81,8 @@ impl Store {
         let objects: Box<dyn ObjectStore> = match address {
             StoreAddress::Folder(path) => {
                 fs::create_dir_all(path)?;
-                // The cluster drops a part as soon as the store has it.
+                // A history part is deleted from the cluster as soon as it has been written to the object
+                // store.
                 Box::new(
                     LocalFileSystem::new_with_prefix(path)?.with_fsync(true).with_automatic_cleanup(true),
                 )

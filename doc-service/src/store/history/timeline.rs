@@ -14,8 +14,8 @@ use super::upload::HistoryParts;
 use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;
 
-/// A state may include edits past its position, because the room keeps running during a save. Only a state
-/// this many milliseconds older than a version is sure to have nothing newer.
+/// A state may include edits past its position, because the room keeps running during a save. A state must be
+/// at least this many milliseconds older than a version to be guaranteed to contain no later edits.
 const SETTLED_MS: u64 = 60_000;
 
 /// Number of parts read concurrently.
@@ -40,7 +40,7 @@ impl HistoryStore {
     ///
     /// The cluster or the store is unavailable.
     pub async fn timeline(&self, meta: &Meta) -> Result<Timeline<'_>, CatalogError> {
-        // Read in the direction that entries move, so none is missed.
+        // Read the storage locations in the order that entries move through them, so that no entry is missed.
         let CatchUp { state, entries, position } = DocumentClient::new(&self.client, &meta.id).load().await?;
         let (_, mut recent) = self.pending_parts(&meta.id).await?;
         let from = state.as_ref().map_or(LogId::START, |state| state.covers);
@@ -86,8 +86,8 @@ impl Timeline<'_> {
         Ok((is_entry || at == self.end || self.parts.contains(&HistoryPart::State(at))).then_some(content))
     }
 
-    /// Returns a state from before `since`, or else the first one, and all entries from there to `until`.
-    /// There may be gaps between them.
+    /// Returns a state from before `since` (or the earliest state if there is none), and all later entries up
+    /// to `until`. The entries may have gaps.
     ///
     /// # Errors
     ///
@@ -106,16 +106,18 @@ impl Timeline<'_> {
             self.states().chain([LogId::START]).filter(|start| *start <= at).collect();
         let (settled, recent): (Vec<_>, Vec<_>) =
             starts.into_iter().partition(|start| start.ms.saturating_add(SETTLED_MS) <= at.ms);
-        // Prefer the last settled state. After a gap in the history, fall back to the first state after it.
+        // Prefer the latest state that is old enough to contain no later edits. If the history has a gap,
+        // fall back to the first state after the gap.
         settled.last().into_iter().chain(&recent).find(|start| self.is_contiguous(**start, at)).copied()
     }
 
-    /// Returns the parts not yet uploaded, by their future object names.
+    /// Returns the parts that have not been uploaded yet, keyed by the object names that they will be stored
+    /// under.
     pub fn pending_objects(&self) -> impl Iterator<Item = (String, &Bytes)> {
         self.recent.iter().map(|(part, bytes)| (format!("{}/{part}", self.folder), bytes))
     }
 
-    /// Returns the document with all its edits, including those only in its last state.
+    /// Returns the document with all of its edits, including edits that exist only in the latest state.
     pub(super) async fn last_content(&self) -> Result<CatchUp, CatalogError> {
         let start = self.states().filter(|start| *start <= self.end).max().unwrap_or(LogId::START);
         if self.is_contiguous(start, self.end) { self.replay(start, self.end).await } else { Err(missing()) }

@@ -1,4 +1,5 @@
-//! Deleted documents. Each consists of its history and a small `trash/TIME-DIGEST` object that references it.
+//! The trash. A deleted document consists of its history and a small `trash/TIME-DIGEST` object that
+//! references the history.
 
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::{Meta, MetaLookup};
@@ -12,7 +13,7 @@ use super::upload::HistoryParts;
 use super::{HistoryStore, digest, history_dir};
 use crate::store::catalog::CatalogError;
 
-/// The directory for these objects.
+/// The object store directory for trash entries.
 pub const FOLDER: &str = "trash";
 
 const KEPT_MS: u64 = TRASH_DAYS * 24 * 3_600_000;
@@ -34,7 +35,8 @@ fn object_name(trashed: &TrashedDocument) -> String {
 }
 
 impl HistoryStore {
-    /// Uploads a whole document and lists it in the trash. The caller then deletes it.
+    /// Uploads a whole document and adds it to the trash. The caller then deletes the document from the
+    /// cluster.
     ///
     /// # Errors
     ///
@@ -135,7 +137,8 @@ impl HistoryStore {
         Ok(())
     }
 
-    /// Returns `None` for a missing or corrupt object, so the others can still be listed.
+    /// Returns `None` for a missing or corrupt object, so that the remaining trash entries can still be
+    /// listed.
     async fn read_trash_entry(&self, name: &str) -> Result<Option<TrashedDocument>, CatalogError> {
         let read = self.store.get(&format!("{FOLDER}/{name}")).await;
         match read.and_then(|bytes| {
@@ -149,7 +152,8 @@ impl HistoryStore {
         }
     }
 
-    /// Returns true if this same document is in the cluster: it was restored, or its deletion failed.
+    /// Returns true if the trashed document exists in the cluster, because it was restored or its deletion
+    /// failed.
     async fn is_alive(&self, trashed: &TrashedDocument) -> Result<bool, CatalogError> {
         let found = Catalog::new(self.client.clone()).find(&restored_meta(trashed, 0)?.id).await?;
         Ok(matches!(found, MetaLookup::Document(meta) if meta.created == trashed.created))

@@ -24,7 +24,7 @@ const AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// Interval for purging expired trash. Doubles as a store health check.
 const SWEEP_EVERY: Duration = Duration::from_secs(60);
 
-/// Parts with their bytes.
+/// History parts and their encoded contents.
 pub(super) type HistoryParts = BTreeMap<HistoryPart, Bytes>;
 
 impl HistoryStore {
@@ -37,11 +37,11 @@ impl HistoryStore {
         self.has_uploads.notify_one();
     }
 
-    /// Uploads and sweeps until dropped.
+    /// Uploads pending parts and purges expired trash until the future is dropped.
     pub async fn run(&self) -> Infallible {
         let (mut sweep_at, mut round) = (Instant::now(), BTreeSet::new());
         loop {
-            // A failed document moves to the next round, so it cannot starve the others.
+            // A failed upload is deferred to the next round, so that it cannot starve other documents.
             if round.is_empty() {
                 round = std::mem::take(&mut *self.uploads.lock());
             }

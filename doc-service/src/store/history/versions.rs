@@ -1,8 +1,8 @@
 //! The positions in a history that are listed as versions.
 //!
-//! Versions are derived on demand from the entries alone, so nothing has to be recorded in advance to undo a
-//! mistake, and every client's edits count. An explicitly requested version is an entry without an edit: a
-//! [`Marker`].
+//! Versions are derived on demand from the log entries alone. Users can therefore undo a mistake without
+//! having saved a version beforehand, and edits from all clients are covered. An explicitly requested version
+//! is stored as a [`Marker`], which is an entry without an edit.
 
 use std::collections::BTreeMap;
 
@@ -22,10 +22,11 @@ use shared::limits::{PIECE_BYTES, VERSION_AUTHORS_MAX, VERSIONS_THINNED_DAYS};
 use super::timeline::Timeline;
 use crate::store::catalog::CatalogError;
 
-/// Idle time that creates a version, in milliseconds.
+/// Idle time after which a version is created, in milliseconds.
 const PAUSE_MS: u64 = 2 * 60_000;
 
-/// Continuous typing creates a version at each multiple of this many milliseconds.
+/// Interval between versions during continuous typing, in milliseconds. Versions are aligned to multiples of
+/// this interval.
 const PERIOD_MS: u64 = 15 * 60_000;
 
 /// Maximum gap between entries of the same action, in milliseconds.
@@ -39,9 +40,9 @@ const DAY_MS: u64 = 24 * 3_600_000;
 /// The annotation on an entry without an edit. Stored in the author field.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marker {
-    /// The reason for a version here, if one is requested.
+    /// The reason for creating a version at this entry, if a version was requested.
     pub version: Option<VersionReason>,
-    /// The name of that version.
+    /// The name of the requested version.
     pub label: Option<String>,
     /// The edits that were just reverted.
     pub undone: Option<RevertedEdits>,
@@ -55,7 +56,7 @@ pub struct Marker {
 pub struct RevertedEdits {
     /// The timestamp and sequence number after which the edits were made.
     pub after: (u64, u64),
-    /// Their author, or `None` for all.
+    /// The author of the reverted edits, or `None` for all authors.
     pub by: Option<Author>,
 }
 
@@ -83,7 +84,8 @@ enum Impact {
         only_deletes: bool,
         goes_on: bool,
     },
-    /// Writes only this flag. A spreadsheet sort or move starts with `true` and ends with `false`.
+    /// An edit that only sets a flag to this value. A spreadsheet sort or move sets the flag to `true` at the
+    /// start and `false` at the end.
     Flag(bool),
     Marker(VersionReason, Option<String>),
     /// The history starts here, or resumes after a gap.
@@ -213,7 +215,7 @@ fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec
     thin_old_versions(found.versions, now_ms)
 }
 
-/// Thins old unnamed versions to the last one of each day (UTC).
+/// Prunes old unnamed versions, keeping only the last one of each day (UTC).
 fn thin_old_versions(versions: Vec<Version>, now_ms: u64) -> Vec<Version> {
     let mut kept: Vec<Version> = Vec::new();
     for mut version in versions {
@@ -241,7 +243,7 @@ fn is_later(last_ms: u64, ms: u64) -> bool {
 #[derive(Default)]
 struct VersionSelector {
     versions: Vec<Version>,
-    /// The last edit, and the authors, since the last version.
+    /// The latest edit since the previous version, and the authors of all edits since that version.
     last: Option<LogId>,
     authors: Vec<Author>,
 }
@@ -357,7 +359,8 @@ mod tests {
             .flat_map(|(edit, ms)| edit.unwrap().updates.into_iter().map(move |it| (ms, "Ana", it)));
         let times: Vec<u64> =
             versions(DocumentKind::Sheet, entries.collect(), 9).into_iter().map(|(time, ..)| time).collect();
-        // A sort's first flag changes no cell, and belongs to the preceding version.
+        // Setting the flag at the start of a sort does not change any cells, so that edit belongs to the
+        // preceding version.
         assert_eq!(times, [2, 3, 4, 7, 8]);
     }
 }

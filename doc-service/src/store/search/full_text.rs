@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use rustidocs_document::DocumentKind;
-use rustidocs_document::catalog::ListedDocument;
+use rustidocs_document::catalog::DocumentSummary;
 use rustidocs_document::catalog::search::normalize;
 use rustidocs_markdown::{is_markdown, plain_text};
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -25,13 +25,13 @@ const AT_ONCE: usize = 32;
 /// Indexing batch size, in bytes.
 const BATCH_BYTES: usize = 32 * 1024 * 1024;
 
-/// Excerpt length before the match and in total, in characters.
+/// Number of characters that a search snippet shows before the match, and its total length.
 const EXCERPT_CHARS: (usize, usize) = (40, 140);
 
 #[derive(Default)]
 pub(super) struct WorkspaceIndex {
     index: Option<Arc<WordIndex>>,
-    /// Each indexed document's timestamp, by number.
+    /// The timestamp of each indexed document, keyed by its number in the index.
     indexed: HashMap<u64, u64>,
 }
 
@@ -86,10 +86,10 @@ pub(super) fn search_error(why: impl fmt::Display) -> CatalogError {
     CatalogError::Search(format!("search failed: {why}"))
 }
 
-/// Adds an excerpt containing a query word to a search result.
+/// Adds a snippet to a search result, showing one of the search terms in context.
 pub(super) async fn add_excerpt(
     client: &Client,
-    listed: &mut ListedDocument,
+    listed: &mut DocumentSummary,
     query: &str,
 ) -> Result<(), CatalogError> {
     let (text, query) = (text(client, &listed.meta.id).await?, query.to_owned());
@@ -106,7 +106,7 @@ pub(super) async fn add_excerpt(
 /// Unquotes CSV, and separates its cells with tabs.
 fn csv_to_text(csv: &str) -> String {
     let (mut text, mut cell, mut is_quoted) = (String::new(), String::new(), false);
-    // Each of several sheets starts with `# Name`.
+    // If there are multiple sheets, each one starts with `# Name`.
     let csv = csv.strip_prefix("# ").map_or_else(|| csv.to_owned(), |rest| rest.replace("\n\n# ", "\n"));
     let mut chars = csv.chars().peekable();
     while let Some(next) = chars.next() {
@@ -128,7 +128,7 @@ async fn text(client: &Client, id: &DocumentId) -> Result<String, ClientError> {
         .call(Command::new("GETRANGE").key(id.snapshot_key()).int(0).int(SEARCH_TEXT_BYTES_MAX as i64 - 1))
         .await
     {
-        // Another client stored a different type there.
+        // Another client stored a value of a different type under this key.
         Err(ClientError::Server(error)) if error.code() == "WRONGTYPE" => Ok(String::new()),
         read => Ok(String::from_utf8_lossy(read?.as_bytes().unwrap_or_default()).into_owned()),
     }

@@ -1,6 +1,8 @@
-//! An in-memory cache of workspace metadata. Without it, each member listing would read every document.
+//! An in-memory cache of workspace metadata. Without it, listing a member's documents would require reading
+//! every document.
 //!
-//! Every change updates a document's timestamp in its workspace list, so only the newest need to be read.
+//! Every change updates the document's timestamp in the workspace list, so a refresh only needs to read the
+//! most recently changed documents.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -14,8 +16,8 @@ use shared::limits::DOCUMENTS_LISTED_MAX;
 use shared::names::{DocumentId, workspace_key};
 use shared::resp::Value;
 
-/// Interval between full list comparisons, in milliseconds. These catch deletions, and changes from a service
-/// whose clock lags by more than this.
+/// Interval between full comparisons of the cache with the list, in milliseconds. A full comparison detects
+/// deletions, as well as changes made by a service whose clock is behind by more than this interval.
 const WHOLE_EVERY_MS: u64 = 60_000;
 
 /// A document's cached metadata.
@@ -24,16 +26,16 @@ pub(super) struct CachedDocument {
     pub(super) meta: Meta,
     /// The title, with case and accents folded.
     pub(super) title: String,
-    /// Its number in the search index.
+    /// The document's number in the search index.
     pub(super) number: u64,
-    /// Its timestamp in the list.
+    /// The document's timestamp in the workspace list.
     listed: u64,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct MetadataCache {
     by_id: HashMap<DocumentId, Arc<CachedDocument>>,
-    /// The same documents, most recently modified first.
+    /// The cached documents, most recently modified first.
     sorted: Arc<[Arc<CachedDocument>]>,
     last_number: u64,
     whole_at_ms: u64,
@@ -52,7 +54,7 @@ impl MetadataCache {
         let read =
             Command::new("ZRANGEBYSCORE").key(workspace_key(workspace)).arg(since.to_string()).arg("+inf");
         let listed = parse_timestamps(&client.call(read.arg("WITHSCORES")).await?);
-        // A save lists a document before it writes it.
+        // A save adds a document to the list before writing the document itself.
         let is_current =
             |id, time| self.by_id.get(id).is_some_and(|it| it.listed == time && it.meta.modified >= time);
         let changed: Vec<DocumentId> =

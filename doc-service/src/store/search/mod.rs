@@ -1,7 +1,7 @@
 //! A user's view of the document list, filtered by permissions, folders, stars and search terms.
 //!
-//! In-memory data only selects candidates. Each result is read from the cluster, and permissions are checked
-//! then.
+//! The in-memory data is only used to select candidates. Each result is then read from the cluster and
+//! checked against the user's permissions.
 //!
 //! # Layout
 //!
@@ -21,7 +21,7 @@ use marks::DocumentMark;
 use metadata_cache::MetadataCache;
 use rustidocs_catalog::Catalog;
 use rustidocs_document::catalog::search::normalize;
-use rustidocs_document::catalog::{DocumentListView, ListedDocument};
+use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, timeout};
@@ -54,7 +54,7 @@ pub struct SearchCriteria {
     pub search: String,
     /// A folder, including its subfolders.
     pub folder: Option<String>,
-    /// The subset of the user's documents.
+    /// Which subset of the user's documents to list.
     pub view: DocumentListView,
     /// Number of documents to skip.
     pub offset: usize,
@@ -69,7 +69,7 @@ struct Workspace {
 }
 
 impl DocumentFinder {
-    /// Starts with an empty cache.
+    /// Creates a finder with an empty cache.
     pub fn new(client: Client) -> DocumentFinder {
         DocumentFinder { client, workspaces: parking_lot::Mutex::default() }
     }
@@ -83,7 +83,7 @@ impl DocumentFinder {
         &self,
         claims: &Claims,
         wanted: &SearchCriteria,
-    ) -> Result<Vec<ListedDocument>, CatalogError> {
+    ) -> Result<Vec<DocumentSummary>, CatalogError> {
         let (catalog, query) = (Catalog::new(self.client.clone()), normalize(wanted.search.trim()));
         if wanted.search.len() > SEARCH_BYTES_MAX {
             return Err(CatalogError::Refused(format!(
@@ -126,7 +126,7 @@ impl DocumentFinder {
             for meta in catalog.find_existing(some).await? {
                 match role_in(claims, &meta).filter(|_| wanted.matches(claims, &meta)) {
                     Some(_) if skipped < wanted.offset => skipped += 1,
-                    Some(role) => listed.push(ListedDocument {
+                    Some(role) => listed.push(DocumentSummary {
                         role,
                         starred: stars.contains(&meta.id),
                         excerpt: None,

@@ -57,7 +57,7 @@ pub struct Webhook {
 /// Request to add a webhook.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct NewWebhook {
+pub struct CreateWebhookRequest {
     /// An `https` or `http` URL.
     #[schema(example = "https://example.org/hooks/documents")]
     url: String,
@@ -115,7 +115,7 @@ pub struct Webhooks {
 }
 
 impl Webhooks {
-    /// Starts without webhooks, until they are [loaded](Webhooks::load).
+    /// Creates an instance that has no webhooks until they are [loaded](Webhooks::load).
     pub fn new(client: Client) -> Webhooks {
         Webhooks { client, known: Mutex::default(), outdated: Notify::new() }
     }
@@ -125,7 +125,10 @@ impl Webhooks {
     /// # Errors
     ///
     /// The URL is invalid, there are too many webhooks, or the cluster is unavailable.
-    pub async fn add(&self, NewWebhook { url, events }: NewWebhook) -> Result<Webhook, WebhookError> {
+    pub async fn add(
+        &self,
+        CreateWebhookRequest { url, events }: CreateWebhookRequest,
+    ) -> Result<Webhook, WebhookError> {
         let url = validate_url(&url).map_err(|why| WebhookError::Invalid("url", why))?;
         let mut events = events.unwrap_or(vec![EventType::Created, EventType::Changed, EventType::Deleted]);
         events.sort_unstable();
@@ -208,7 +211,7 @@ impl Webhooks {
 
     /// Delivers messages. Each webhook has its own task, so a slow one does not block the rest.
     pub async fn run(&self) -> Infallible {
-        // Dropping a set aborts its task.
+        // Dropping a `JoinSet` aborts its task.
         let mut running: BTreeMap<String, JoinSet<Infallible>> = BTreeMap::new();
         loop {
             let known = self.known.lock().clone();

@@ -25,14 +25,15 @@ const DEBOUNCE_MS_MAX: u64 = 60_000;
 /// Request timeout.
 pub(super) const REQUEST_DEADLINE: Duration = Duration::from_secs(15);
 
-/// Duration of a service's exclusive claim on an entry, in milliseconds. It needs one round trip.
+/// Duration of a service's exclusive claim on an entry, in milliseconds. The claim only needs to last for one
+/// round trip.
 const CLAIM_MS: i64 = 5_000;
 
 /// Retry delays, in seconds: three days in total, as Standard Webhooks suggests.
 const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 72_000, 86_400];
 
-/// Expiry of a webhook's keys after the last write, in seconds. A service may write them just after the
-/// webhook is removed.
+/// Time to live of a webhook's keys after the last write, in seconds. The keys must expire because a service
+/// may write them just after the webhook is removed.
 const KEPT_S: i64 = 30 * 24 * 3_600;
 
 /// The document that a message is about.
@@ -56,9 +57,10 @@ pub(super) struct Message {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Member {
-    /// A changed document. Each further change postpones it.
+    /// A debounced change event for a document. Each further change postpones it.
     Quiet(Subject),
-    /// The debounce deadline for the same document. Further changes do not postpone it.
+    /// The latest time at which a document's debounced change event is sent. Further changes do not postpone
+    /// it.
     Deadline(Subject),
     Message(Message),
 }
@@ -184,7 +186,7 @@ impl<'a> DeliveryQueue<'a> {
             .map(drop)
     }
 
-    /// Returns true for only one of the services racing for an entry.
+    /// Tries to claim an entry. If several services race for it, this returns true for only one of them.
     async fn claim(&self, name: &[u8]) -> Result<bool, ClientError> {
         let claim = Command::new("SET").key(format!("{}:claim:{:x}", self.key, Sha1::digest(name)));
         Ok(!self.client.call(claim.arg("claimed").arg("NX").arg("PX").int(CLAIM_MS)).await?.is_null())

@@ -43,7 +43,7 @@ export async function openWeb ({ name, url, token }, id, size, options) {
   return page
 }
 
-/** Takes screenshots of either app until two in a row are the same. */
+/** Takes screenshots of the web or desktop app until two consecutive ones are identical. */
 export function capture (app) {
   let previous
   return until('the screen stops changing', async () => {

@@ -1,4 +1,5 @@
-// The servers behind the screenshots. They keep their data in a temporary directory, and exit with this script.
+// The servers used for taking screenshots. They store their data in a temporary directory, and exit when this
+// script does.
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'

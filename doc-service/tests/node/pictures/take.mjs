@@ -119,7 +119,7 @@ const PICTURES = {
     const { nodes, url } = await startCluster()
     const python = (...args) =>
       start('/usr/bin/python3', ['-B', ...args, ...nodes.map(node => node.address)], { cwd: join(ROOT, 'examples/flight-board') })
-    // Stop the clock around noon, when the sky is busy.
+    // Stop the simulated clock around noon, when many flights are in the air.
     const simulator = python('simulator.py', '--speed', 40)
     await printed(simulator, /RD117 Boarding/)
     simulator.kill()

@@ -1,4 +1,4 @@
-// A small team and its documents, including the samples of `cargo xtask run`.
+// A small team and its documents, including the sample documents from `cargo xtask run`.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -79,7 +79,7 @@ async fn text_events_are_delivered_across_services() {
     let (typed, last) = events.next();
     assert_eq!(typed, by_ana(json!([{ "retain": 5 }, { "insert": "!" }])));
     drop(events);
-    // A deletion has no client id, so its author cannot come from the update.
+    // A deletion has no client id, so its author cannot be determined from the update.
     ana.delete_first(3).await;
     let mut events = Events::open(&other, &path, &last);
     assert_eq!(events.next().0, by_ana(json!([{ "delete": 2 }])));

@@ -89,7 +89,7 @@ fn flight_board_stays_consistent_during_failover() {
     let primary = stage.cluster.owner_of("flight:RD104");
     stage.cluster.node_mut(primary).kill();
     change_gate(&stage, "X2");
-    // The simulated day advances per tick, so it takes longer on a busy machine.
+    // Simulated time advances by a fixed step per tick, so the simulation takes longer on a busy machine.
     sheet.wait_for(&stage, "RD104 is boarding", |rows| rows[3][5] != "Scheduled");
     sheet.wait_for(&stage, "RD104 has left", |rows| rows[3][5] == "In the air" || rows[3][5] == "Landed");
 }

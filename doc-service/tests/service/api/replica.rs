@@ -1,4 +1,5 @@
-//! Browsers, API clients, followers and saves share one replica (`docs/decisions/one-replica.md`).
+//! Tests that web clients, API clients, event subscribers and saves share one replica
+//! (`docs/decisions/one-replica.md`).
 
 use rustidocs_files::Format;
 use rustidocs_runtime::testing::{Cluster, Service};
@@ -73,7 +74,7 @@ async fn failed_writes_preserve_content_and_undo_history() {
     let invalid =
         json!([{ "do": "type", "at": "B1", "text": "x" }, { "do": "type", "at": "B2", "text": "=1)" }]);
     assert_eq!(write(&stage.service, "shop/edits", &[], invalid).status, 422);
-    // The editor accepts this one, but the room has no memory for it.
+    // The editor accepts this write, but it exceeds the room's memory limit.
     let too_large = write(&stage.service, "shop/values/B1", &[], json!({ "values": vec![[1; 20]; 1_000] }));
     assert!(too_large.body.contains("the document in memory is too large"), "{too_large:?}");
     assert_eq!(values(&stage.service, "Sheet1"), json!([["mine"]]));

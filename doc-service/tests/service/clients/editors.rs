@@ -1,5 +1,5 @@
-//! Tests documents that other editors write with real Yjs. The service accepts, syncs and exports them, over
-//! HTTP and in `doc:{ID}`.
+//! Tests documents created by other editors using the real Yjs library. The service accepts and syncs them,
+//! and exports them over HTTP and to `doc:{ID}`.
 
 use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::{Value, json};
@@ -93,7 +93,7 @@ fn retaining_deleted_content_allows_viewing_old_snapshots() {
         application.call("snapshot", json!({ "name": name }));
         post(&format!("/{name}/edits"), json!([{ "do": "delete", "find": " and cake" }]));
     }
-    // Shutdown writes the states and drops the logs.
+    // On shutdown, the service writes each document's state and clears its log.
     stage.service.terminate();
     stage.service.start();
     let earlier = ["kept", "plain"].map(|name| application.call("earlier", json!({ "name": name })));

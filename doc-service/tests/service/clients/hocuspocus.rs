@@ -90,7 +90,7 @@ fn provider_authenticates_and_collaborates_with_y_websocket() {
     wait_event(&mut cleo, "closed");
     ana.append("!");
     ana.wait_synced();
-    // A new token reopens the document, including everything missed.
+    // With a new token, the client reopens the document and receives all the edits that it missed.
     cleo.call("renew", json!({ "token": token_with_role("read") }));
     cleo.wait_text("Hello from Ben!");
     cleo.call("open", json!({ "document": "plan", "token": writes }));
@@ -103,12 +103,13 @@ fn read_only_edits_are_never_acknowledged_as_saved() {
     let mut ana = open(&stage, &token_with_role("write"), "Ana");
     ana.wait_synced();
     let mut cleo = open(&stage, &token_with_role("read"), "Cleo");
-    // She sends her text before reading the others'.
+    // The read-only client sends its own text before receiving the other clients' text.
     wait::until("Cleo reads", || cleo.text().contains("Ana"));
     cleo.append("!");
     cleo.call("present", json!({ "name": "Cleo" }));
     wait_user(&mut ana, "Cleo");
-    // Her edit was handled earlier, so any acknowledgment for it would precede this one.
+    // The read-only client's edit was handled earlier, so any acknowledgment for it would arrive before the
+    // acknowledgment for this edit.
     ana.append(" saves");
     ana.wait_synced();
     ana.append(" all");
@@ -133,7 +134,7 @@ fn provider_gets_no_stale_acks_after_resetting_its_count() {
         ana.append(letter);
     }
     ana.call("forceSync", json!({}));
-    // The service replies, and sends its own request.
+    // The service replies and sends its own sync request.
     wait::until("the answer", || heard(&mut ana, 0) >= syncs + 2);
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
     ana.wait_synced();
@@ -143,7 +144,7 @@ fn provider_gets_no_stale_acks_after_resetting_its_count() {
 }
 
 #[test]
-fn token_refresh_loses_no_edits() {
+fn token_refresh_does_not_drop_edits() {
     let stage = setup();
     let writes = token_with_role("write");
     let (mut ana, mut ben) = (open(&stage, &token_with_role("write"), ""), open(&stage, &writes, ""));
@@ -164,7 +165,7 @@ fn unopenable_document_does_not_block_others() {
     let stage = setup();
     let id: DocumentId = "notes".parse().unwrap();
     let mut wire = connect_to_owner(&stage.cluster, "notes");
-    // The service cannot read this, and retries.
+    // The service cannot read this value, so it keeps retrying.
     wire.call(&["SET", &id.log_key(), "no log"]);
     let writes = token_with_role("write");
     let mut ana = open(&stage, &writes, "Hello");
@@ -223,7 +224,7 @@ async fn stateless_messages_reach_only_other_providers_of_the_document() {
     let socket = TcpStream::connect(&stage.address()).await.unwrap();
     let url = format!("ws://{}/ws/notes?token={writes}", stage.address());
     let (mut plain, _) = client_async(url, socket).await.unwrap();
-    // The room's first message shows that it has joined.
+    // The first message from the room confirms that the client has joined.
     plain.next().await.unwrap().unwrap();
 
     cleo.call("sendStateless", json!({ "payloads": ["from a reader"] }));
@@ -304,8 +305,8 @@ fn provider_refreshes_token_on_request_and_stays_connected() {
     let [mut ana, mut ben, mut cleo, mut dan] = providers;
     let end = seconds_from_now(4);
     let short = token(json!({ "everything": true, "role": "write", "exp": end }));
-    // Ben's function returns a fresh token immediately, Cleo's only after the old one expires. Dan never gets
-    // a new one.
+    // Ben's token callback returns a fresh token immediately. Cleo's only does so after the old token
+    // expires, and Dan's never does.
     ben.call("tokens", json!({ "first": short, "then": writes, "from": 0 }));
     cleo.call("tokens", json!({ "first": short, "then": writes, "from": end * 1_000 }));
     dan.call("renew", json!({ "token": short }));
@@ -319,7 +320,8 @@ fn provider_refreshes_token_on_request_and_stays_connected() {
     let events = dan.call("events", json!({}));
     assert!(events.as_array().unwrap().len() < 16, "he is not asked without end: {events}");
 
-    // An old token just before a fresh one is harmless, and his edits in between are not lost.
+    // Sending an old token just before a fresh one is harmless, and the edits that Dan makes in between are
+    // not lost.
     dan.append("!");
     dan.call("tokens", json!({ "first": short, "then": writes, "from": 0, "times": 2 }));
     wait::until("Ana reads it", || ana.text().contains('!'));

@@ -55,7 +55,8 @@ async fn bad_frame_closes_only_its_connection_with_a_reason() {
 async fn rejects_oversized_frame() {
     let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    // Twice the limit: the service never parses most of the message, but the client still gets the reason.
+    // At twice the limit, most of the message is never parsed, but the client must still receive the close
+    // reason.
     for bytes in [LONG_MESSAGE_BYTES_MAX + 1, 2 * LONG_MESSAGE_BYTES_MAX] {
         let mut mallory = Ws::connect(&stage.address(), "notes").await;
         mallory.send(&vec![0; bytes]).await;
@@ -88,7 +89,7 @@ async fn rejects_invalid_utf8_in_any_field() {
         let closed = mallory.wait_closed().await;
         assert!(closed.code == code && !closed.reason.is_empty(), "{what}: {closed:?}");
     }
-    // For an awareness update, only the update is rejected.
+    // An invalid awareness update is dropped without closing the connection.
     let presence = [1, 5, 1, 4, b'"', 0xC3, 0x28, b'"'];
     ana.send(&Message::Awareness(&presence).encode()).await;
     ana.type_in("undisturbed").await;
@@ -111,7 +112,7 @@ async fn rejects_invalid_document_url_with_readable_error() {
         assert!(!answer.error().is_empty());
     }
     assert!(request(&stage.service, "GET", "/metrics", None).body.contains("\nrustidocs_rooms 0\n"));
-    // Names can use any script.
+    // Document names can use any writing system.
     let mut ana = Ws::join(&stage.address(), "%C3%A9t%C3%A9%F0%9F%99%82").await;
     ana.type_in("bonjour").await;
     wait_snapshot(&stage.cluster, "été🙂", "bonjour");
@@ -202,7 +203,7 @@ async fn inapplicable_edit_is_not_forwarded() {
     append_text(&ghost, "never sent ");
     let waits = Message::Update(&append_text(&ghost, "waits")).encode();
     mallory.send(&waits).await;
-    // The same edit as a reply to step 1, as if the client were ahead of the others.
+    // Send the same edit as a reply to sync step 1, as if this client were ahead of the other clients.
     mallory.send(&[&[0, 1], &waits[2..]].concat()).await;
     while !mallory.receive().await.unwrap().starts_with(&[0, 0]) {}
     let update = ana.type_in("fine").await;
@@ -245,8 +246,8 @@ async fn survives_100k_mutated_updates_on_the_channel() {
     let channel = "notes".parse::<DocumentId>().unwrap().channel();
     let mut sound: Vec<Vec<u8>> = Vec::new();
     for _ in 0..100 {
-        // Mallory's edits are interleaved with Ana's, so the mutated updates refer to hers too. They never
-        // use Ana's client id, because the service does not check ownership here.
+        // Mallory's edits are interleaved with Ana's, so the mutated updates also reference Ana's edits. They
+        // never use Ana's client id, because the service does not check ownership here.
         let good = ana.type_in("good ").await;
         mallory.transact_mut().apply_update(Update::decode_v1(&good).unwrap()).unwrap();
         sound.push(append_text(&mallory, "evil"));
@@ -269,9 +270,9 @@ async fn survives_100k_mutated_updates_on_the_channel() {
         // valid edit.
         ana.wait_seen().await;
     }
-    // Clients without the same checks, a new client, and the snapshot must all have the same text. Ana's own
-    // edits may also come back from the log, ahead of earlier channel messages, so wait for a final edit by
-    // another user.
+    // Clients that do not validate updates the way the service does must end up with the same text as a new
+    // client and the snapshot. Ana's own edits may also be relayed from the log, ahead of earlier channel
+    // messages, so wait for a final edit by another user.
     let last = append_text(&new_doc(), "the end of mallory");
     spublish(&mut wire, "notes", &Message::Update(&last).encode());
     while !ana.text().contains("the end of mallory") {
@@ -316,7 +317,7 @@ fn bad_requests_get_error_messages() {
         assert_eq!(answer.status, 400, "{body}: {answer:?}");
         assert!(!answer.error().is_empty());
     }
-    // Bodies that are not the expected JSON, and an oversized one.
+    // Send bodies that do not match the expected JSON, and one that is too large.
     let huge = format!(r#"{{"kind":"text","title":"{}"}}"#, "x".repeat(HTTP_BODY_BYTES_MAX));
     for (body, status) in
         [("{", 400), (r#"{"kind":7}"#, 400), (r#"{"kind":"text","colour":"red"}"#, 400), (&huge, 413)]

@@ -1,4 +1,5 @@
-//! Tests RESP-only clients. The service applies their messages and values, and they receive others' edits.
+//! Tests RESP-only clients. The service applies the messages that they publish and the values that they set,
+//! and they receive other clients' edits.
 
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
@@ -73,7 +74,7 @@ async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
     let mut wire = connect_to_owner(&stage.cluster, "shopping");
     // The document does not exist yet, and nobody has it open.
     let read = || request(&stage.service, "GET", "/documents/shopping?format=text", None);
-    // The second value is written before anything is saved, and repeats the first one.
+    // The second value is written before anything is saved, and contains the first value.
     for value in ["milk", "milk, bread"] {
         assert!(wire.call(&["SET", &id.snapshot_key(), value]).is_ok());
         assert_eq!(read().body, value);

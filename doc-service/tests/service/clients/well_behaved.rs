@@ -1,5 +1,5 @@
-//! Tests legitimate clients with heavy or unusual usage. They are never disconnected needlessly, and only the
-//! unacceptable message itself is rejected.
+//! Tests legitimate clients with heavy or unusual usage. They are never disconnected unnecessarily: if a
+//! message is unacceptable, only that message is rejected.
 
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::{Duration, Instant, interval};
@@ -16,8 +16,8 @@ use crate::support::resp::{snapshot, wait_snapshot};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
-/// Interval at which a client renews its awareness state. Without the service's help, a reconnecting client
-/// would be invisible until then.
+/// Interval at which a client renews its awareness state. If the service did not intervene, a reconnecting
+/// client would be invisible until its next renewal.
 const RENEWS_AFTER: Duration = Duration::from_millis(awareness::RENEW_MS);
 
 fn set_name(client: &mut Yjs, name: &str) {
@@ -105,7 +105,7 @@ async fn user_reappears_after_network_change_despite_stale_connection() {
     let report = AwarenessEntry { client, clock: 1, state: r#"{"user":{"name":"Ana, before"}}"# };
     lost.send(&Message::Awareness(&awareness::encode(&[report])).encode()).await;
     wait::until("Ben sees her as she was", || sees_user(&mut ben, &id, "Ana, before"));
-    // Ana's client has sent newer states than the one that arrived.
+    // Ana's client has sent newer awareness states that never reached the service.
     set_name(&mut ana, "Ann");
     set_name(&mut ana, "Ana");
     let began_at = Instant::now();
@@ -154,13 +154,13 @@ fn invalid_name_does_not_cause_a_reconnect_loop() {
     };
     refused(&mut Yjs::start(&address, "a{b"), "'{'");
     refused(&mut Yjs::start(&address, &"x".repeat(201)), "200 bytes");
-    // A client whose URL lacks `/ws`, including at an HTTP endpoint.
+    // Connect with URLs that omit `/ws`, including one that matches an HTTP endpoint.
     for name in ["notes", "metrics", ""] {
         refused(&mut Yjs::start_at(&format!("ws://{address}"), name), "/ws/NAME");
     }
 }
 
-/// Before 3.1, y-websocket has no final close codes.
+/// Before version 3.1, y-websocket reconnects after every close code.
 #[test]
 fn reconnect_loop_is_throttled() {
     let stage = ServiceFixture::ours();

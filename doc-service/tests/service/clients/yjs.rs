@@ -47,7 +47,8 @@ fn clients_and_snapshot_agree_on_split_surrogate_pair() {
     let (mut ana, mut ben) = (Yjs::join(&address, "notes"), Yjs::join(&address, "notes"));
     ana.append("a𝄞b🙂c");
     ben.wait_text("a𝄞b🙂c");
-    // Yjs is unaware of code points. A client can delete half of one, or insert between the halves.
+    // Yjs does not respect code point boundaries. A client can delete half of a surrogate pair, or insert
+    // text between the two halves.
     ana.call("remove", json!({ "index": 1, "length": 1 }));
     ana.call("insert", json!({ "index": 4, "text": "!" }));
     let length = ana.call("length", json!({}));

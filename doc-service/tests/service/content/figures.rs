@@ -7,7 +7,7 @@ use crate::support::http::{TestResponse, send_text};
 use crate::support::team::stage;
 use crate::support::tokens::token;
 
-/// Header of a 16x16 image. The service reads no further.
+/// The header of a 16x16 image. The service only reads the header.
 const GIF: &str = "GIF89a\x10\0\x10\0\0\0\0;;;;";
 
 fn send_request(stage: &ServiceFixture, token: &str, request: &str, body: &str) -> TestResponse {

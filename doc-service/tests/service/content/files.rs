@@ -18,7 +18,7 @@ use crate::support::http::request;
 /// Timeout in seconds for a program that writes or converts files.
 const SECONDS_MAX: &str = "100";
 
-/// The first sheet of the workbook that all programs write.
+/// Expected content of the first sheet in the workbook that each program generates.
 const PRICES: &str = "Größe,1234.5,2469\n2026-02-14,TRUE,007\n1235,,\n";
 
 /// Returns the response status, headers and body.
@@ -127,7 +127,7 @@ fn array_formulas_fill_same_cells_as_libreoffice() {
 }
 
 #[test]
-fn export_preserves_features_or_reports_their_loss() {
+fn export_preserves_features_or_warns_when_they_are_dropped() {
     let (stage, folder) = (ServiceFixture::ours(), TestDir::new("report"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");
     let report = |command, name| run("/usr/bin/python3", &[script, command, name], folder.path());

@@ -27,7 +27,7 @@ fn stage() -> ServiceFixture {
 }
 
 #[tokio::test]
-async fn browsers_yjs_client_and_snapshot_agree_on_values() {
+async fn web_clients_yjs_client_and_snapshot_agree_on_values() {
     let stage = stage();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");
@@ -133,7 +133,7 @@ async fn sort_filter_and_copy_wait_for_recalculation() {
     for (cell, text) in [("A1", "2"), ("A2", "=$C$9"), ("A3", "3")] {
         ana.type_into(cell, text).await;
     }
-    // This formula is still calculating long after the next message arrives.
+    // This formula is slow enough to still be calculating long after the next message arrives.
     let slow = |plus: u8| format!("=SUMPRODUCT(SEQUENCE(50000)*0)+{plus}");
     let table = range("A1", "A3");
     ben.type_into("C9", &slow(9)).await;
@@ -174,7 +174,7 @@ async fn collaborators_see_each_others_selections() {
     let mut yjs = Yjs::join(&address, "budget");
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut people = Vec::new();
-    // More users than an ordinary connection can announce.
+    // Connect more users than an ordinary connection is allowed to announce.
     for number in 0..20 {
         people.push(Browser::open(&address, "budget", &format!("Person {number}")).await);
     }
@@ -185,7 +185,7 @@ async fn collaborators_see_each_others_selections() {
         people.len() == 20 && person.is_some_and(|person| person["range"] == range("B2", "C4"))
     })
     .await;
-    // They all announce the same color.
+    // All users announce the same color.
     let colors = ana.latest["people"].as_array().unwrap().iter().map(|person| person["color"].to_string());
     let colors: BTreeSet<String> = colors.chain([ana.latest["color"].to_string()]).collect();
     assert_eq!(colors.len(), PALETTE.len(), "{colors:?}");
@@ -334,7 +334,7 @@ async fn numbers_are_copied_as_displayed_to_the_user() {
 }
 
 #[tokio::test]
-async fn garbage_or_flooding_does_not_affect_other_users() {
+async fn misbehaving_client_does_not_affect_other_users() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;

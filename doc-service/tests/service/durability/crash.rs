@@ -1,7 +1,8 @@
 //! Kills and restarts every process during typing. No edit that was reported as *saved* may be lost.
 //!
-//! The oracle is client-side. Typists write unique words and record those that the service reports as saved.
-//! They stop when the processes are killed, so nothing can resend a lost edit before the document is read.
+//! The oracle runs on the client side. Simulated users type unique words and record the ones that the service
+//! reports as saved. They stop when the processes are killed, so a lost edit cannot be resent before the
+//! document is checked.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -15,16 +16,17 @@ use shared::protocol::{Message, StateVector};
 
 use crate::support::blocking::{Disconnected, Socket};
 
-/// Number of rounds in a normal and a deep run. Each kills every process.
+/// Number of rounds in normal and deep test runs. Each round kills every process.
 const ROUNDS: (usize, usize) = (4, 20);
-/// Number of typists in the document.
+/// Number of simulated users typing in the document.
 const TYPISTS: u64 = 3;
 /// Number of words that must be saved before the processes are killed, so that the kill happens during
 /// typing.
 const SAVED_MIN: usize = 60;
 /// How long a typist waits for messages between words.
 const BETWEEN_WORDS: Duration = Duration::from_millis(3);
-/// Number of words after which a typist only reads. Caps a round on any machine.
+/// Maximum number of words that a simulated user types, after which it only reads. This bounds the size of a
+/// round regardless of machine speed.
 const WORDS_MAX: usize = 3_000;
 const DOCUMENT: &str = "minutes";
 
@@ -83,7 +85,7 @@ fn saved_edits_survive_killing_all_processes_while_typing() {
     println!("{} saved words survived {rounds} rounds", must_be_there.len());
 }
 
-/// A typist on its own thread.
+/// A simulated user that types on its own thread.
 struct TypistThread {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<Vec<String>>,
@@ -135,7 +137,7 @@ impl Typist {
             told.fetch_add(self.saved - counted, Ordering::Relaxed);
             counted = self.saved;
         }
-        // Messages that were sent before the kill may still report saved words.
+        // Messages sent before the service was killed may still acknowledge more words as saved.
         while alive && self.drain_messages() {}
         self.typed.truncate(self.saved);
         self.typed

@@ -17,7 +17,8 @@ const ROOM: u64 = 128 * 1024;
 const EDIT: usize = 8 * 1024;
 const EDITS: usize = 40;
 
-/// Makes Ana fill the disk of the node that owns her document, and waits until the service reports it.
+/// Sends edits as Ana until the disk of the node that owns the document is full, and waits for the service to
+/// report the problem.
 async fn fill_disk(stage: &ServiceFixture) -> Ws {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     ana.type_in("before ").await;

@@ -1,5 +1,5 @@
-//! Tests cluster outages. During a short one, clients just wait. During a long one, their connections are
-//! closed with a reason and they reconnect automatically.
+//! Tests cluster outages. During a short outage, clients simply wait. During a long outage, their connections
+//! are closed with a reason and they reconnect automatically.
 
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
@@ -11,8 +11,8 @@ use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
 use crate::support::ws::{Ws, append_text, new_doc};
 use crate::support::yjs::Yjs;
 
-/// `/healthz` timeout, as a supervisor would set it. Longer than the service's own 2 s, because the machine
-/// is busy, and shorter than the 15 s that the service holds a pending edit.
+/// A `/healthz` timeout like one that a process supervisor would use. It is longer than the service's
+/// internal 2 s timeout to allow for a busy machine, and shorter than the 15 s timeout for pending edits.
 const HEALTH_MAX: Duration = Duration::from_secs(10);
 
 /// Duration of a short outage: longer than the reply timeout (5 s), so connections are dropped, but shorter
@@ -86,7 +86,7 @@ async fn long_outage_closes_documents_and_clients_reconnect() {
     let mut stage = ServiceFixture::ours();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "trip"), Yjs::join(&address, "trip"));
-    // This document is idle, so only the channel reveals the outage.
+    // This document is idle, so the outage can only be detected through its channel subscription.
     let mut quiet = Yjs::join(&address, "quiet");
     ana.append("before ");
     ben.wait_text("before ");
@@ -126,7 +126,7 @@ async fn long_outage_closes_documents_and_clients_reconnect() {
 
 #[tokio::test]
 async fn updates_missed_during_channel_outage_are_read_from_log() {
-    // Without saves, only the end of the outage makes the room read the log.
+    // With no saves running, the room only reads the log when the outage ends.
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("heard ").await;

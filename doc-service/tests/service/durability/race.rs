@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use doc_service::room::save::external_write;
-use doc_service::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateNeed};
+use doc_service::room::save::job::{Capture, SaveJob, SaveOutcome, SaveRequest, StateRequirement};
 use doc_service::store::catalog::Catalog;
 use doc_service::store::memory::MemoryBudget;
 use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
@@ -32,7 +32,7 @@ async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<O
         holder: "one of two".into(),
         covers: LogId::START,
         position: LogId::START,
-        state: StateNeed::Urgent,
+        state: StateRequirement::Urgent,
         is_modified: true,
         is_last: false,
         room,

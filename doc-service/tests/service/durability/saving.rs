@@ -115,8 +115,8 @@ async fn saved_ack_covers_exactly_the_sent_edits(stage: ServiceFixture) {
     while ana.saved_edits < 3 {
         ana.receive().await.unwrap();
     }
-    // A desktop app that missed the save acknowledgment resends its edits on a new connection and gets
-    // another one.
+    // A desktop app that missed the save acknowledgment resends its edits on a new connection and receives a
+    // new acknowledgment.
     let mut again = Ws::with_doc(&stage.address(), "notes?saved=1", ana.into_doc()).await;
     again.sync().await;
     again.send_full_state().await;
@@ -155,7 +155,7 @@ async fn saved_edits_survive_sigkill(cluster: Cluster, save_every: &str) {
         stage.service.kill();
         let saved = ana.saved.clone();
         stage.service.start();
-        // A previously connected client would resend edits that the service lost.
+        // Use a new client, because a previously connected one would resend any edits that the service lost.
         let mut fresh = Ws::join(&stage.address(), "notes").await;
         let known = fresh.clock(client);
         assert!(known >= saved.clock(client), "saved {saved:?}, found {known}");
@@ -173,7 +173,7 @@ async fn sigterm_saves_open_documents() {
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("last words").await;
     ana.wait_seen().await;
-    // The edit is seen: it is in the log, but not yet in the snapshot.
+    // The edit has been echoed, so it is in the log, but it is not in the snapshot yet.
     assert_eq!(snapshot(&stage.cluster, "notes"), None);
     stage.service.terminate();
     assert_eq!(ana.wait_closed().await.code, 1001);
@@ -218,7 +218,7 @@ async fn idle_document_is_closed_and_reopens_intact() {
 }
 
 #[tokio::test]
-async fn next_service_saves_log_left_by_crashed_service() {
+async fn log_from_crashed_service_is_saved_by_its_successor() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("left behind").await;
@@ -259,7 +259,7 @@ async fn update_lost_on_channel_is_read_before_log_is_trimmed() {
 }
 
 #[tokio::test]
-async fn seen_edits_are_always_in_the_state_or_the_log() {
+async fn echoed_edits_are_always_in_the_state_or_the_log() {
     // Saves run constantly, so many edits arrive in the middle of a snapshot.
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;

@@ -16,15 +16,15 @@ use crate::support::fixture::ServiceFixture;
 use crate::support::resp::{stored_text, wait_snapshot};
 use crate::support::ws::Ws;
 
-/// Number of slots per migration, starting at the source node's lowest.
+/// Number of slots per migration, starting from the source node's lowest slot.
 const SLOTS_MOVED: u16 = 20;
 
 fn node_id(wire: &mut BlockingConnection) -> String {
     wire.call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned()
 }
 
-/// Returns one node's view of each node's id, config epoch and slots, or `None` if it has not heard from all
-/// of them since that time.
+/// Returns the id, config epoch and slots of every node, as reported by one node. Returns `None` unless that
+/// node has received a message from every peer since the given time.
 fn cluster_view(port: u16, since_ms: u64) -> Option<BTreeSet<String>> {
     let nodes = BlockingConnection::connect(port).call(&["CLUSTER", "NODES"]);
     let told = |line: &str| {
@@ -80,9 +80,9 @@ fn move_slots(way: MigrationMethod, nodes: [(String, u16); 2], ports: &[u16], st
         let ((from, port), (to, _)) = (&nodes[moves % 2], &nodes[(moves + 1) % 2]);
         way.reshard(from, *port, to);
         moves += 1;
-        // Wait for gossip to reach every node. A Redis node that last heard from a peer before this migration
-        // may still trust the peer's stale claims during the next one. If slots move faster than pings
-        // travel, their owner can end up unaware that it owns them.
+        // Wait for gossip to reach every node. If a Redis node's last message from a peer predates this
+        // migration, it may still act on the peer's stale slot claims during the next migration. If slots
+        // move faster than pings propagate, they can end up missing from their owner's own slot map.
         let moved_ms = time::now_ms();
         wait::until("all nodes agree", || {
             let views: Option<Vec<_>> = ports.iter().map(|port| cluster_view(*port, moved_ms)).collect();

@@ -20,7 +20,7 @@ async fn only_one_service_saves_a_shared_document() {
     ana.type_in("more").await;
     ben.wait_text("ana ben more").await;
     wait_snapshot(&stage.cluster, "notes", "ana ben more");
-    // One service holds the lease. Once the second stops, the first saves.
+    // Only one service holds the lease. After the second service stops, the first one saves the document.
     second.terminate();
     ana.type_in("!").await;
     ana.wait_seen().await;

@@ -133,7 +133,7 @@ fn lost_member_removal_is_reapplied_at_startup() {
     assert_eq!(ben.try_request("GET /documents", NULL).status, 401);
 }
 
-/// Flips a bit in this string in every range file that contains it.
+/// Corrupts this string by flipping one bit, in every slot range file that contains it.
 fn flip_bit(path: &Path, letters: &[u8]) {
     std::fs::read_dir(path)
         .into_iter()

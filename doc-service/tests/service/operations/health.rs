@@ -1,4 +1,5 @@
-//! Tests that the service reports and recovers from settings and failures that prevent saving.
+//! Tests that the service reports unsafe settings and failures that prevent saving, and recovers once they
+//! are fixed.
 
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{
@@ -32,7 +33,7 @@ fn unhealthy_reason(service: &Service) -> String {
     health.error()
 }
 
-/// Waits until the service is healthy and returns what *saved* guarantees.
+/// Waits until the service is healthy, and returns its durability guarantee for *saved* edits.
 fn saved_guarantee(service: &Service) -> String {
     wait::until_some("the service is healthy", || {
         request(service, "GET", "/healthz", None).json()["saved"].as_str().map(str::to_owned)
@@ -83,7 +84,7 @@ async fn edits_are_not_reported_as_saved_if_eviction_is_enabled() {
     let (client, end) = ana.own_clock();
     assert!(ana.saved.clock(client) < end);
     assert!(unhealthy_reason(&stage.service).contains("maxmemory-policy allkeys-lru"));
-    // Writes stop on all primaries, whichever has the setting.
+    // Writes stop on all primaries, regardless of which one has the unsafe setting.
     for id in ["a", "b", "c"] {
         let new = request(&stage.service, "POST", "/documents", Some(json!({ "kind": "text", "id": id })));
         assert!(new.status == 503 && new.error().contains("noeviction"), "{new:?}");
@@ -184,7 +185,7 @@ fn health_check_waits_for_the_replica() {
 }
 
 #[test]
-fn frequent_health_checks_cause_few_writes() {
+fn health_check_writes_are_throttled() {
     let (service, node, _folder) = start_standalone(ServerBinary::Redis, &LOG);
     node.wire().call(&["CONFIG", "RESETSTAT"]);
     let started = Instant::now();

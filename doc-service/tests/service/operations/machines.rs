@@ -1,4 +1,5 @@
-//! Machines in network namespaces, set up and operated with the commands from the guides while users type.
+//! Tests multi-machine clusters, using a network namespace for each machine. The machines are set up and
+//! operated with the commands from the guides while users type.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -42,7 +43,7 @@ struct Deployment {
 }
 
 impl Deployment {
-    /// Scales from one machine with a document to three while users type.
+    /// Starts with one machine that holds a document, and scales to three machines while users type.
     fn scale_to_three() -> Deployment {
         let servers = Servers::new(4);
         let ([start], [link], [copy, first, ..]) =
@@ -100,7 +101,7 @@ impl Deployment {
         self.services[usize::from(machine)] = Some(self.servers.serve(machine, &self.join_command(inviter)));
     }
 
-    /// The data directory stores the name, cluster and object store.
+    /// The machine name, cluster and object store settings are persisted in the data directory.
     fn start_command() -> String {
         commands::<1>("Start")[0].clone()
     }
@@ -132,7 +133,7 @@ impl Deployment {
         }
     }
 
-    /// Waits until three machines are balanced and can survive losing one.
+    /// Waits until the three machines are balanced and the cluster can survive the loss of any one of them.
     fn wait_until_safe(&self, machine: u8) {
         let deadline = Instant::now() + 3 * wait::TIMEOUT;
         loop {
@@ -188,11 +189,11 @@ async fn write(
             return;
         }
         sleep(TYPING_PAUSE).await;
-        // A starting service listens before it can respond.
+        // During startup, the service accepts connections before it is ready to respond.
         let connecting =
             timeout(Duration::from_secs(2), Ws::try_with_doc(&addresses[machine], &path, new_doc()));
         let Ok(Some(mut ws)) = connecting.await else { continue };
-        // Users switch machines periodically so that each one has traffic.
+        // Users switch machines periodically so that every machine receives traffic.
         'connection: for _ in 0..30 {
             number += 1;
             let (word, began) = (format!("<{person}.{number}>"), Instant::now());
@@ -218,7 +219,7 @@ async fn write(
 }
 
 #[test]
-fn three_machines_survive_any_single_failure() {
+fn three_machine_cluster_survives_any_single_failure() {
     isolated(|| {
         let mut team = Deployment::scale_to_three();
         for machine in 0..cases(1, 3) {

@@ -8,11 +8,11 @@ use crate::support::fixture::{ServiceFixture, service_on};
 use crate::support::http::request;
 use crate::support::ws::Ws;
 
-/// Characters per update. With `--memory 64M`, two such updates fit in a document.
+/// Number of characters per update. With `--memory 64M`, a document can hold two updates of this size.
 const LETTERS: u64 = 20_000;
 
-/// Builds an update from client 1 that inserts each character before the previous one, making each a separate
-/// block. It follows `number` earlier updates.
+/// Builds an update from client 1 that inserts each character before the previous one, so that every
+/// character is a separate block. `number` is the number of preceding updates.
 fn fragmented_update(number: u64) -> Vec<u8> {
     let mut update = Vec::new();
     [1, LETTERS, 1, number * LETTERS].into_iter().for_each(|part| write_number(&mut update, part));
@@ -37,7 +37,7 @@ async fn edits_over_the_memory_limit_are_rejected() {
         guest.send(&Message::Update(&fragmented_update(number)).encode()).await;
         guest.wait_saved(1, ((number + 1) * LETTERS) as u32).await;
     }
-    // Reconnect for as long as the service says to retry.
+    // Keep reconnecting as long as the close code indicates a temporary error.
     let closed = loop {
         guest.send(&Message::Update(&fragmented_update(2)).encode()).await;
         match guest.wait_closed().await {

@@ -1,4 +1,4 @@
-//! The service with its own node (`--data DIR`): one command and one directory.
+//! Tests the service running its own node (`--data DIR`), which requires only one command and one directory.
 
 use std::net::TcpStream;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -22,7 +22,7 @@ fn node_pid(folder: &TestDir, port: u16) -> Pid {
     Pid::from_raw(pid.parse().unwrap()).unwrap()
 }
 
-/// Lists the paths accessible to other users in a directory, itself included.
+/// Lists the paths under a directory that other users can access, including the directory itself.
 fn exposed_paths(path: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
     let mut open: Vec<String> = entries.flat_map(|entry| exposed_paths(&entry.path())).collect();
@@ -66,7 +66,7 @@ async fn node_restarts_after_write_failure_once_space_is_free() {
     let (folder, port) = (TestDir::new("alone"), ports::free_port());
     let service = Service::start_standalone(folder.path(), port, &[]);
     let first = node_pid(&folder, port);
-    // The limit applies only to this process, so the next one can write.
+    // The limit applies only to the current node process, so the restarted node can write again.
     prlimit(Some(first), Resource::Fsize, Rlimit { current: Some(1), ..getrlimit(Resource::Fsize) }).unwrap();
     let mut ana = Ws::join(&service.address(), "notes?saved=1").await;
     ana.type_in("one").await;

@@ -1,5 +1,6 @@
-//! Every build must open the data directories of all releases. `tests/fixtures` has one per release, with the
-//! node's directory as `node` and the password removed. Never edit one: add a new one.
+//! Every build must be able to open the data directories of all releases. `tests/fixtures` contains one
+//! directory per release, with the node's directory renamed to `node` and the password removed. Never edit an
+//! existing fixture. Add a new one instead.
 
 use std::fs;
 use std::path::Path;
@@ -12,7 +13,7 @@ use crate::support::team::TestUser;
 use crate::support::tokens::write_keys;
 
 #[test]
-fn data_from_every_release_opens_intact() {
+fn opens_data_from_all_previous_releases() {
     let fixtures = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")).unwrap();
     let fixtures: Vec<_> = fixtures.map(|entry| entry.unwrap().path()).collect();
     assert!(!fixtures.is_empty());

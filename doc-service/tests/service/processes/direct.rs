@@ -1,4 +1,4 @@
-//! A typist that uses the cluster directly, like the desktop app with `--server redis://…`.
+//! A simulated user that connects directly to the cluster, like the desktop app with `--server redis://…`.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub(crate) struct DirectTypist {
 }
 
 impl DirectTypist {
-    /// Types until stopped, then reads until it has every word. Returns its final text.
+    /// Types until stopped, then keeps reading until all words have been received. Returns the final text.
     pub(crate) async fn run(mut self) -> String {
         let id = super::document_name(self.document).parse().expect("a name");
         let opened = DocumentClient::open(&self.client, &id).await.expect("the document opens");

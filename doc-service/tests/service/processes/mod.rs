@@ -1,6 +1,6 @@
-//! Runs twenty typists in five documents while killing or pausing a node or service every 5 s. No *saved*
-//! word may be lost, and no word invented or duplicated. At the end, all clients, snapshots and copies must
-//! match.
+//! Simulates twenty users (typists) in five documents while killing or pausing a node or service every 5 s.
+//! No *saved* word may be lost, and no unexpected or duplicate words may appear. At the end, all clients,
+//! snapshots and replicas must match.
 //!
 //! Half of the typists go through two services, and the rest use the cluster directly. `cargo xtask sim
 //! processes` runs this for minutes, configured through `RUSTIDOCS_SECONDS`, `RUSTIDOCS_AWAY_SECONDS` and
@@ -10,7 +10,7 @@
 //!
 //! - [`oracle`]: words that were typed and saved. [`typist`]: a typist that uses a service. [`direct`]: a
 //!   typist that uses the cluster.
-//! - [`partition`]: a network partition between them.
+//! - [`partition`]: a network partition between the services.
 
 mod direct;
 mod oracle;
@@ -33,19 +33,20 @@ use oracle::{DOCUMENTS, Oracle};
 use typist::ServiceTypist;
 
 const NODES: usize = 6;
-/// Number of ranges in a node's log.
+/// Number of slot ranges that a node's log is split into.
 const RANGES: usize = 16;
 const SERVICES: usize = 2;
 /// Number of typists, evenly spread over the documents. Together they type 250 words a second.
 const TYPISTS: usize = 20;
 const BETWEEN_FAULTS: Duration = Duration::from_secs(5);
-/// Seconds of fault injection in a normal and a deep run.
+/// Duration of fault injection in normal and deep test runs, in seconds.
 const SECONDS: (u64, u64) = (15, 60);
 /// Replica downtime under load, in seconds.
 const AWAY_SECONDS: u64 = 5;
-/// Minimum saved words per second for a run to count.
+/// Minimum rate of saved words per second for a run to be valid.
 const WORDS_PER_SECOND_MIN: f64 = 200.0;
-/// Minimum and maximum time a victim is down or paused, in milliseconds: up to 2.5 node timeouts.
+/// Minimum and maximum time that the target process is down or paused, in milliseconds. The maximum is 2.5
+/// times the node timeout.
 const DOWN_MS: (u64, u64) = (500, 2_500);
 /// How long a replica is paused before its primary is killed.
 const STALL: Duration = Duration::from_millis(500);
@@ -62,7 +63,7 @@ fn env_or(name: &str, otherwise: u64) -> u64 {
 /// An injected fault.
 #[derive(Debug)]
 struct Fault {
-    /// Index into the nodes, followed by the services.
+    /// Index of the target process. Nodes are numbered first, followed by services.
     victim: usize,
     how: FaultKind,
     down: Duration,
@@ -71,7 +72,8 @@ struct Fault {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum FaultKind {
     Killed,
-    /// Killed after its replica, if any, was paused for [`STALL`], so the replica lacks the latest edits.
+    /// The target is killed after its replica, if any, has been paused for [`STALL`], so the replica is
+    /// missing the latest edits.
     KilledUnheard,
     Stopped,
 }
@@ -138,7 +140,7 @@ fn clients_converge_without_loss_under_kills_and_pauses() {
     let began = Instant::now();
     let (mut typists, mut directs) = (Vec::new(), Vec::new());
     for number in 0..TYPISTS {
-        // Each document has two typists on the services and two on the cluster.
+        // In each document, two typists connect through the services and two connect directly to the cluster.
         let document = number % DOCUMENTS;
         let (rng, oracle) = (Rng::from_seed(rng.next_u64()), Arc::clone(&oracle));
         if number < TYPISTS / 2 {
@@ -159,7 +161,8 @@ fn clients_converge_without_loss_under_kills_and_pauses() {
         let fault = Fault::random(&mut rng);
         fault.inject(&mut cluster, &mut services);
         faults += 1;
-        // Inject one fault at a time, and only once every edit would survive it.
+        // Inject one fault at a time, and only after the cluster has recovered enough to tolerate it without
+        // losing edits.
         let healed = Instant::now();
         wait_in_sync(&cluster);
         println!(
@@ -261,8 +264,8 @@ fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle
         began.elapsed()
     );
     assert!(missed > 0, "no load while it was away");
-    // A range log rewritten during the downtime no longer goes back far enough. Only those ranges are sent in
-    // full.
+    // If a slot range's log was rewritten during the downtime, it no longer goes back far enough for a
+    // partial sync. Only those ranges are sent in full.
     assert!(whole <= rewritten && whole < RANGES, "it caught up from the log");
 }
 
@@ -275,7 +278,7 @@ fn check_clients(texts: &[(usize, String)], oracle: &Oracle) {
     }
 }
 
-/// Checks the text in both services, the snapshot, and every copy of the log.
+/// Checks the text in both services, in the snapshot, and in the log on every node that stores it.
 fn check_copies(cluster: &Cluster, services: &[Service], document: usize, text: &str, oracle: &Oracle) {
     let id = document_name(document);
     for service in services {

@@ -21,7 +21,7 @@ pub(crate) struct Oracle {
     longest_ms: AtomicU64,
 }
 
-/// Words of one document.
+/// The words typed in one document.
 #[derive(Default)]
 pub(crate) struct DocumentWords {
     pub(crate) typed: BTreeSet<String>,
@@ -59,7 +59,8 @@ impl Oracle {
         self.saved.load(Ordering::Relaxed)
     }
 
-    /// Returns the maximum latency from typing a word to *saved* since the last call, in milliseconds.
+    /// Returns the longest delay between typing a word and its *saved* acknowledgment since the last call, in
+    /// milliseconds.
     pub(crate) fn take_longest_ms(&self) -> u64 {
         self.longest_ms.swap(0, Ordering::Relaxed)
     }

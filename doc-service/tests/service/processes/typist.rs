@@ -1,7 +1,8 @@
-//! A typist that uses a service. When disconnected, it reconnects and resends any words not yet *saved*.
+//! A simulated user that connects through a service. When disconnected, it reconnects and resends any words
+//! that are not *saved* yet.
 //!
-//! It always starts with an empty document and replies to the service's step 1 with only its own unsaved
-//! words, so it cannot mask the loss of a saved word.
+//! The simulated user always starts with an empty document and replies to sync step 1 with only its own
+//! unsaved words, so it cannot mask the loss of a saved word.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -48,7 +49,7 @@ struct OpenDocument {
 }
 
 impl ServiceTypist {
-    /// Types until stopped, then reads until it has every word. Returns its final text.
+    /// Types until stopped, then keeps reading until all words have been received. Returns the final text.
     pub(crate) fn run(mut self) -> String {
         let mut unsaved: VecDeque<UnsavedWord> = VecDeque::new();
         let (mut document, mut written, mut due) = (None::<OpenDocument>, 0, Instant::now());
@@ -140,7 +141,8 @@ impl ServiceTypist {
                 }
                 _ => {}
             }
-            // With many typists, messages never stop, so avoid starving our own typing.
+            // With many users typing, messages arrive continuously, so make sure that reading them does not
+            // starve this user's typing.
             if open.synced && !self.oracle.is_stopped() {
                 return true;
             }

@@ -115,7 +115,7 @@ fn one_user_cannot_block_uploads_from_others() {
         (0..FILES_HELD_MAX).map(begin).collect::<Vec<_>>()
     };
     let _writers = begin(&token(json!({ "document": "plan", "role": "write" })));
-    // They are rejected before their files arrive.
+    // Unauthorized uploads are rejected before the request body arrives.
     for mut reader in begin(&token(json!({ "document": "plan", "role": "read" }))) {
         read_until(&mut reader, "403 Forbidden");
     }
@@ -126,7 +126,7 @@ fn one_user_cannot_block_uploads_from_others() {
 }
 
 #[test]
-fn anonymous_clients_have_limited_memory_and_log_output() {
+fn memory_and_logging_are_capped_for_anonymous_clients() {
     let stage = stage();
     let (address, service) = (stage.address(), stage.service.process().unwrap());
     let peak_kb = || {

@@ -120,7 +120,7 @@ fn bad_tokens(revoked: &str) -> Vec<(&'static str, String, &'static str)> {
     ]
 }
 
-/// Valid tokens with the wrong scope or too low a role.
+/// Valid tokens with the wrong scope or an insufficient role.
 fn insufficient_token_cases() -> Vec<RejectionCase> {
     let (read, write) = (grants("document", "notes", "read"), grants("document", "notes", "write"));
     let notes_admin = grants("document", "notes", "admin");
@@ -182,7 +182,8 @@ fn insufficient_token_cases() -> Vec<RejectionCase> {
     ]
 }
 
-/// Version, trash and team requests. Ben is a member with write access, Rita one with read access.
+/// Requests for versions, the trash and the team. Ben is a member with write access, and Rita is a member
+/// with read access.
 fn insufficient_role_cases([ben, rita]: &[TestUser; 2]) -> Vec<RejectionCase> {
     let (read, write) = (grants("document", "notes", "read"), grants("document", "notes", "write"));
     let (owner, root) = (grants("document", "notes", "admin"), admin_token());
@@ -368,7 +369,7 @@ async fn stage() -> (ServiceFixture, String) {
         let mut ana = Ws::join(&address, &format!("{id}?token={}", admin_token())).await;
         ana.type_in("ours").await;
         ana.wait_seen().await;
-        // A late save would look like a change by a rejected request.
+        // Wait for the save, which could otherwise be mistaken for a change made by a rejected request.
         wait_snapshot(&stage.cluster, id, "ours");
     }
     ask("POST", "/documents", json!({ "kind": "text", "id": "gone" }));

@@ -1,4 +1,4 @@
-//! A blocking WebSocket for typists whose service is killed while they type.
+//! A blocking WebSocket client for tests that kill the service while users are typing.
 
 use std::io::ErrorKind;
 use std::net::TcpStream;

@@ -1,4 +1,5 @@
-//! A simulated browser for spreadsheets: speaks the `/sheets/ID` protocol and stores what it receives.
+//! A simulated web client for spreadsheets. It implements the `/sheets/ID` protocol and records the updates
+//! that it receives.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,7 @@ use super::ws::SocketClosed;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A connected browser.
+/// A connected web client.
 pub(crate) struct Browser {
     socket: WebSocketStream<TcpStream>,
     made: u64,
@@ -38,7 +39,7 @@ pub(crate) fn range(one: &str, other: &str) -> Value {
 }
 
 impl Browser {
-    /// Connects to a spreadsheet and identifies itself.
+    /// Connects to a spreadsheet and sends the user's identity.
     pub(crate) async fn open(address: &str, id: &str, name: &str) -> Browser {
         let mut browser = Browser::connect(address, id).await;
         browser.send_json(json!({ "do": "person", "name": name, "color": "#26a269", "year": 2026 })).await;
@@ -54,7 +55,7 @@ impl Browser {
         Browser { socket, made, cells, latest, notes }
     }
 
-    /// Sends an unnumbered message.
+    /// Sends a message without a sequence number.
     pub(crate) async fn send_json(&mut self, message: Value) {
         self.send(Frame::Text(message.to_string().into())).await;
     }
@@ -94,7 +95,7 @@ impl Browser {
         self.cells.get(&(row as u64, col as u64)).map_or("", |text| text)
     }
 
-    /// A numeric field from the service.
+    /// Returns the latest value that the service sent for a numeric field.
     pub(crate) fn number(&self, field: &str) -> u64 {
         self.latest.get(field).and_then(Value::as_u64).unwrap_or(0)
     }
@@ -104,7 +105,7 @@ impl Browser {
         self.wait(&format!("{cell} shows {text:?}"), |browser| browser.text(cell) == text).await;
     }
 
-    /// Waits until all its actions are saved.
+    /// Waits until all of this client's actions are saved.
     pub(crate) async fn wait_saved(&mut self) {
         let made = self.made;
         self.wait("everything is saved", |browser| browser.number("saved") >= made).await;

@@ -14,7 +14,7 @@ impl ServiceFixture {
         ServiceFixture::on(Cluster::redis(3, 0), &[])
     }
 
-    /// Starts three of our nodes.
+    /// Starts three RustiDocs nodes.
     pub(crate) fn ours() -> ServiceFixture {
         ServiceFixture::on(Cluster::ours(3, 0), &[])
     }

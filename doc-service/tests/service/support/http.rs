@@ -50,7 +50,7 @@ pub(crate) fn send(
     send_text(address, (method, path), headers, &body.map(|body| body.to_string()).unwrap_or_default())
 }
 
-/// Same, with an arbitrary body.
+/// Like [`send`], but with an arbitrary body.
 pub(crate) fn send_text(
     address: &str,
     (method, path): (&str, &str),

@@ -19,7 +19,8 @@ pub(crate) struct TestUser {
     pub(crate) id: String,
 }
 
-/// Returns a new object store: a subdirectory, or a part of the bucket under `cargo xtask test --s3`.
+/// Returns a new object store location: a subdirectory, or a prefix in the bucket when running `cargo xtask
+/// test --s3`.
 pub(crate) fn new_object_store(folder: &Path) -> String {
     std::env::var("RUSTIDOCS_TEST_BUCKET").unwrap_or_default() + &folder.join("objects").to_string_lossy()
 }
@@ -119,7 +120,7 @@ impl TestUser {
         TestUser { id, token: session["token"].as_str().unwrap().to_owned(), ..self.clone() }
     }
 
-    /// Creates a link and returns a guest who holds it.
+    /// Creates a share link and returns a guest user who authenticates with it.
     #[track_caller]
     pub(crate) fn create_link(&self, id: &str, link: Value) -> TestUser {
         let link = self.request(&format!("POST /links/{id}"), link);

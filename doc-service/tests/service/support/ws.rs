@@ -23,11 +23,11 @@ pub(crate) struct Ws {
     pub(crate) saved: StateVector,
     /// Number of saved edits in the last *saved* message.
     pub(crate) saved_edits: u64,
-    /// Clock up to which its own edits were echoed contiguously. `None` before the first echo if the document
-    /// has older edits.
+    /// The clock up to which this client's edits have been echoed without gaps. If the document has older
+    /// edits, this is `None` until the first echo.
     heard_own: Option<u32>,
-    /// Clock ranges of its own edits echoed after a gap. A service publishes over two connections, so they
-    /// can be reordered.
+    /// Clock ranges of this client's edits that were echoed after a gap. A service publishes over two
+    /// connections, so edits can arrive out of order.
     heard_ahead: BTreeMap<u32, u32>,
 }
 
@@ -72,7 +72,7 @@ impl Ws {
         ws
     }
 
-    /// Sends step 1 and waits for step 2. Earlier messages are handled too.
+    /// Sends sync step 1 and waits for sync step 2, handling any messages that arrive in between.
     pub(crate) async fn sync(&mut self) {
         let vector = self.doc.transact().state_vector().encode_v1();
         self.send(&Message::SyncStep1(&vector).encode()).await;
@@ -118,7 +118,7 @@ impl Ws {
         self.send(&Message::Update(&update).encode()).await;
     }
 
-    /// Waits until its own edits are echoed, i.e. *seen*. Deletions have no clock and are ignored.
+    /// Waits until this client's edits have been echoed (*seen*). Deletions have no clock and are ignored.
     pub(crate) async fn wait_seen(&mut self) {
         while self.heard_own.unwrap_or(0) < self.own_clock().1 {
             if let Err(closed) = self.receive().await {
@@ -132,13 +132,13 @@ impl Ws {
         self.doc.transact().state_vector().get(&yrs::ClientID::new(client))
     }
 
-    /// Returns its text.
+    /// Returns the document's text.
     pub(crate) fn text(&self) -> String {
         let content = self.doc.get_or_insert_text("content");
         content.get_string(&self.doc.transact())
     }
 
-    /// Returns its own client id and clock.
+    /// Returns this client's id and clock.
     pub(crate) fn own_clock(&self) -> (u64, u32) {
         let client = self.doc.client_id();
         (client.get(), self.doc.transact().state_vector().get(&client))

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use rustidocs_runtime::testing::{Script, wait};
 
-/// A Node.js process. Most have one Yjs document and its provider (`client.mjs`).
+/// A Node.js process. Most of these processes run `client.mjs`, which has one Yjs document and its provider.
 pub(crate) struct Yjs(Script);
 
 impl Yjs {

@@ -1,5 +1,5 @@
 // Locates a thread's quoted text. Mirrors `shared/editor/src/comments/anchor.rs`, which explains the
-// algorithm. `anchors.tsv` there tests both.
+// algorithm. Both implementations are tested against `anchors.tsv` in that directory.
 
 import type { Quotation } from './thread'
 
@@ -19,7 +19,10 @@ export function quotation(text: string, [from, to]: Range): Quotation {
   }
 }
 
-/** Returns a quotation's range, unless its text is gone. `followed` comes from the relative positions. */
+/**
+ * Returns the range of the quoted text, unless it was deleted. `followed` is the range resolved from the Yjs
+ * relative positions.
+ */
 export function locate(text: string, { quote, before, after, unique }: Quotation, followed?: Range): Range | undefined {
   const from = (start: number): Range => [start, start + quote.length]
   if (followed !== undefined) {

@@ -19,7 +19,7 @@ export interface Card {
   place: Anchor | undefined
   isActive: boolean
   composers: Composer[]
-  /** True if it has an unsaved command. */
+  /** True if the thread has an unsaved command. */
   isWaiting: boolean
   role: AccessRole
 }

@@ -13,7 +13,9 @@ const words = messages.comments
 export interface ComposerHandlers {
   /** Returns the names to suggest for mentions. */
   names: () => string[]
-  /** Returns false if it rejects the command. */
+  /** Reloads those names, because the user has started a mention. */
+  refreshNames: () => void
+  /** Sends a command. Returns false if the command is rejected. */
   send: (action: Action) => boolean
   close: (composer: Composer) => void
 }
@@ -40,7 +42,10 @@ export class Composer {
       'aria-label': this.isReply ? words.yourReply : words.yourComment,
       'aria-autocomplete': 'list',
       'aria-controls': this.options.id,
-      oninput: () => this.offer(completions(this.beforeCaret, on.names())),
+      oninput: () => {
+        if (this.beforeCaret.endsWith('@')) on.refreshNames()
+        this.suggestNames()
+      },
       onclick: () => this.offer([]),
     })
     this.text.value = edited?.text ?? ''
@@ -79,6 +84,11 @@ export class Composer {
     ;(this.suggestion ?? this.text).focus({ preventScroll: true })
     this.suggestion?.select()
     this.update()
+  }
+
+  suggestNames(): void {
+    const matches = completions(this.beforeCaret, this.on.names())
+    if (String(matches) !== String(this.matches)) this.offer(matches)
   }
 
   private get beforeCaret(): string {

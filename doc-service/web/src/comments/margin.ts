@@ -1,12 +1,18 @@
 // Positions cards beside their lines. Mirrors `desktop-client/src/ui/comments/margin.rs`.
 
-/** A card's height, including the gap below it, and the top of its line unless the text is gone. */
+/**
+ * A card's height, including the gap below it, and the vertical position of its anchor line if the anchored
+ * text still exists.
+ */
 export interface Slot {
   line: number | undefined
   height: number
 }
 
-/** Returns each card's top. The `active` card is level with its line, and the others make room. */
+/**
+ * Returns the top position of each card. The `active` card is aligned with its anchor line, and the other
+ * cards are shifted to avoid overlap.
+ */
 export function stack(slots: Slot[], active: number): number[] {
   let bottom: number | undefined
   const tops = slots.map(({ line, height }, index) => {

@@ -92,6 +92,7 @@ export class Comments {
     },
     send: action => this.send(action),
     names: () => this.names(),
+    refreshNames: () => this.loadMembers(),
     close: composer => {
       this.composers = this.composers.filter(it => it !== composer)
       this.root.dispatchEvent(new Event('writing'))
@@ -109,7 +110,9 @@ export class Comments {
   private views = new Map<string, CardView>()
   /** Cards of rejected commands, by id. */
   private rejected = new Map<string, HTMLElement>()
-  /** The layout that the list last scrolled for. Until it changes, the user can scroll freely. */
+  /**
+   * The layout at the time of the last automatic scroll. The user can scroll freely until the layout changes.
+   */
   private scrolledFor = ''
   private isShown = false
   private filter: Filter = 'open'
@@ -163,7 +166,7 @@ export class Comments {
     addEventListener(
       'keydown',
       event => {
-        // On some layouts, AltGr+M types a character.
+        // On some keyboard layouts, AltGr+M types a character.
         const isKey = isMac ? event.metaKey && event.code === 'KeyM' : event.ctrlKey && event.key === 'm'
         if (!isKey || !event.altKey) return
         event.preventDefault()
@@ -185,11 +188,15 @@ export class Comments {
     if (!this.element.isConnected) this.root.after(this.element)
     if (opens) review.subject?.show?.()
     this.draw()
-    if (!opens || !this.rights.team) return
-    // Without the list, a name can still be typed.
+  }
+
+  private loadMembers(): void {
+    if (!this.rights.team) return
+    // If the member list fails to load, users can still type names manually.
     void request<MemberList>('GET', '/members', { document: this.info.id }).then(
       ({ members }) => {
         this.members = members.filter(it => ['active', 'invited'].includes(it.state)).map(it => it.name)
+        this.composers.find(it => it.hasFocus)?.suggestNames()
       },
       () => {},
     )
@@ -207,7 +214,7 @@ export class Comments {
     this.draw()
   }
 
-  /** Shows the problem, if any. Returns true if there is none. */
+  /** Displays the error, if there is one. Returns true if there is no error. */
   private check(problem: string | false): boolean {
     notify(this.problem, problem || '')
     this.problem.hidden = problem === false
@@ -274,7 +281,7 @@ export class Comments {
     review.align()
     if (!this.isShown) return
     for (const filter of this.filters) filter.setAttribute('aria-pressed', String(filter.value === this.filter))
-    // Until the document loads, no anchor counts as deleted.
+    // Do not treat anchors as deleted until the document has loaded.
     const placeOf = new Map(marked.map(({ id }, index) => [id, places === undefined ? {} : places[index]]))
     const position = ({ id }: Thread): number => placeOf.get(id)?.at ?? Number.MAX_SAFE_INTEGER
     const matching = threads.filter(it => FILTERS[this.filter](it) || hasDraft(it)).sort((a, b) => position(a) - position(b))
@@ -313,7 +320,10 @@ export class Comments {
     if (point !== undefined) this.offer.style.translate = `${point.left}px ${point.top}px`
   }
 
-  /** Spaces the cards to match their lines. The list still scrolls, so displaced cards stay reachable. */
+  /**
+   * Aligns the cards with their anchor lines. The list remains scrollable, so cards that are pushed out of
+   * view can still be reached.
+   */
   private align(): void {
     const [{ list }, ids, cards] = [this, [...this.views.keys()], [...this.views.values()].map(it => it.element)]
     const lines = (this.filter === 'open' && this.rejected.size === 0 && !NARROW.matches && review.subject?.lines?.(ids)) || []
@@ -325,7 +335,8 @@ export class Comments {
       if (top === undefined) return { line: undefined, height }
       const line = Math.round(top - origin)
       if (index !== active) return { line, height }
-      // The active card stays on screen while the user writes in it, and moves up near the bottom edge.
+      // Keep the active card on screen while the user types in it, by moving it up if it is near the bottom
+      // edge.
       const end = writing ? list.clientHeight : Math.max(line, list.clientHeight)
       return { line: Math.min(writing ? Math.max(line, 0) : line, end - height), height }
     })

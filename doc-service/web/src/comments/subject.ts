@@ -13,7 +13,7 @@ export interface Subject {
   atCaret: () => string | undefined
   /** Navigates to a thread's anchor. */
   reveal: (thread: Thread) => void
-  /** Returns the top of each of these threads' lines in the viewport. */
+  /** Returns the vertical position of each thread's anchor line in the viewport. */
   lines?: (ids: string[]) => Array<number | undefined>
   /** Returns the viewport position for the Comment button, while selected text is visible. */
   besideSelection?: () => { left: number; top: number } | undefined

@@ -30,7 +30,10 @@ export class Threads {
   /** True once the service rejects the token. Getting a new one requires a page reload. */
   private isBarred = false
 
-  /** `changed` is passed a flag indicating whether the service rejected a command for this document. */
+  /**
+   * The `changed` callback receives a flag indicating whether the service rejected a command for this
+   * document.
+   */
   constructor(
     private readonly info: DocumentInfo,
     private readonly me: Session,
@@ -57,7 +60,7 @@ export class Threads {
         if (saved !== undefined) this.applyUpdate(threadOf(sent), saved.thread)
         this.onChange(saved === undefined)
       })
-      // The status line reports a lost connection.
+      // Connection errors are already reported in the status line.
       await this.read().catch((error: RequestError) => {
         this.isBarred = error.status === 401
       })
@@ -69,7 +72,7 @@ export class Threads {
     const at = this.saved.findIndex(it => it.id === id)
     if (thread === null) this.saved = this.saved.filter(it => it.id !== id)
     else this.saved = at < 0 ? [...this.saved, thread] : this.saved.with(at, { ...thread, place: this.saved[at]?.place })
-    // A repeated command is a no-op, but its response has no location.
+    // Refetch the locations, because the response to a duplicate command (a no-op) does not include one.
     this.wantsAll = true
   }
 
@@ -79,7 +82,7 @@ export class Threads {
     if (this.wantsAll) this.revision = ''
     this.wantsAll = false
     const { id, kind } = this.info
-    // Text documents resolve anchors locally. A spreadsheet only has its visible cells.
+    // Text documents resolve anchors locally. Spreadsheets cannot, because only the visible cells are loaded.
     const query = new URLSearchParams({ places: String(kind === 'sheet'), name: this.me.name, known: this.revision })
     const { revision, threads } = await request<ThreadList>('GET', `${commentsPath(id)}?${query}`, {
       document: id,

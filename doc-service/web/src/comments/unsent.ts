@@ -1,9 +1,9 @@
-// Comment commands that the service has not saved. Each is queued in browser storage under its own key. Its
-// id ensures that the service runs it only once, even if two tabs send it.
+// Comment commands that the service has not saved yet. Each command is queued in browser storage under its
+// own key. The command id ensures that the service runs it only once, even if two tabs send it.
 
 import { documentPath } from '../address'
 import { isUnavailable, type RequestError, request } from '../api'
-import type { ChangedThread, Thread } from '../generated/http'
+import type { Thread, ThreadUpdate } from '../generated/http'
 import { randomId } from '../random'
 import { getAllStored, setStored } from '../storage'
 import type { Action } from './thread'
@@ -54,14 +54,14 @@ export function discard({ command }: UnsentAction): void {
 }
 
 /**
- * Sends the commands in order, stopping if the service is unavailable. `done` gets each one, with its thread
- * if saved.
+ * Sends the commands in order, stopping if the service is unavailable. `done` is called for each command,
+ * with the resulting thread if the command was saved.
  */
 export async function sendUnsent(done: (sent: UnsentAction, saved?: { thread: Thread | null }) => void): Promise<void> {
   for (const next of unsent().filter(it => it.refusal === undefined)) {
     const { document, command: body } = next
     try {
-      const saved = await request<ChangedThread>('POST', commentsPath(document), { body, document, isPoll: true })
+      const saved = await request<ThreadUpdate>('POST', commentsPath(document), { body, document, isPoll: true })
       discard(next)
       done(next, { thread: saved.thread ?? null })
     } catch (error) {
@@ -72,7 +72,9 @@ export async function sendUnsent(done: (sent: UnsentAction, saved?: { thread: Th
   }
 }
 
-/** Returns the threads with these commands' new and edited comments, skipping duplicates. */
+/**
+ * Returns the threads after applying the new and edited comments from these commands, skipping duplicates.
+ */
 export function withUnsent(threads: Thread[], commands: UnsentAction[]): Thread[] {
   const all = new Map(threads.map(thread => [thread.id, thread]))
   for (const it of commands) {

@@ -2,7 +2,10 @@
 
 import { messages } from '../messages'
 
-/** Returns a message if the service has no capacity for this user right now; empty for any other close. */
+/**
+ * Returns a message if the connection was closed because the service is at capacity for this user, or an
+ * empty string otherwise.
+ */
 export function reasonToWait(reason: string): string {
   return reason.startsWith('too many ') ? messages.refused(reason) : ''
 }

@@ -1,4 +1,5 @@
-// Forwards keystrokes to the document: those typed before it loads, and characters no element handles.
+// Forwards keystrokes to the document if they were typed before it loaded, or are characters that no other
+// element handles.
 
 import { messages } from '../messages'
 import { h, isTouch } from '../ui/dom'
@@ -11,7 +12,10 @@ const TAKES_LETTERS = 'input, textarea, select, dialog, [contenteditable=true], 
 /** Opens the keyboard shortcuts dialog. */
 export const showShortcuts = async (): Promise<void> => (await import('../ui/shortcuts')).openShortcuts()
 
-/** Handles Ctrl+/. Where the slash is Shift+7, those keys start a numbered list instead. */
+/**
+ * Handles Ctrl+/. On keyboard layouts where the slash is Shift+7, this combination starts a numbered list
+ * instead.
+ */
 export function onShortcutsKey(event: KeyboardEvent): void {
   if (event.key !== '/' || !(event.ctrlKey || event.metaKey) || event.altKey || event.code === 'Digit7') return
   event.preventDefault()
@@ -20,12 +24,12 @@ export function onShortcutsKey(event: KeyboardEvent): void {
 }
 
 /**
- * Keyboard handling for a document page. An editor dispatches `arrived` on the root once it accepts input.
- * After that, it takes focus when the root receives `writing`.
+ * Keyboard handling for a document page. An editor dispatches an `arrived` event on the root element once it
+ * is ready for input. From then on, the editor takes focus whenever the root receives a `writing` event.
  */
 export class Keyboard {
   readonly root = h('div', { class: 'content', 'data-type-ahead': true })
-  /** Holds focus in place of the document. */
+  /** A placeholder element that holds focus on behalf of the document. */
   private readonly standIn = h('div', {
     class: 'unseen',
     role: 'textbox',
@@ -57,7 +61,7 @@ export class Keyboard {
     this.standIn.focus()
   }
 
-  /** Sends input to a field first, including buffered keystrokes. */
+  /** Gives a field the initial focus, and replays any buffered keystrokes into it. */
   setInitialFocus(field: HTMLInputElement): void {
     this.replay(() => {
       field.focus()

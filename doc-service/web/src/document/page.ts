@@ -26,7 +26,7 @@ import { isLocalOnly, StatusLine } from './status'
 /** Delay before retrying an unreachable document. */
 const AGAIN_AFTER_MS = 1_000
 
-/** Set by the list after creating a document, so that typing starts in the title. */
+/** Set by the list page after it creates a document, so that the title field is focused first. */
 export const NEW = 'new'
 
 /** Shows the document with this id. */
@@ -73,7 +73,7 @@ export async function showDocument(id: string): Promise<void> {
     icon: 'history',
     run: async () => (await import('../history/dialog')).openHistory(info),
   }
-  // A guest has only the link to this document.
+  // A guest can only access this document, through its link.
   const hasList = tokenFor() !== null || tokenFor(id) === null
   // On failure, the document is just missing from the recent list.
   if (tokenFor() === tokenFor(id)) void request('PUT', `/recent/${encodeURIComponent(id)}`).catch(() => {})
@@ -118,11 +118,14 @@ export async function showDocument(id: string): Promise<void> {
   kind.open(root, info, me, copy)
 }
 
-/** Returns the notice for a document in the trash, or `null` if it is not there or the user cannot know. */
+/**
+ * Returns the notice for a document in the trash, or `null` if the document is not in the trash or the user
+ * is not allowed to see it.
+ */
 const trashNotice = (id: string): Promise<Child[] | null> =>
   import('../history/trash').then(trash => trash.fetchNotice(id)).catch(() => null)
 
-/** Replaces the reason that a document closed if it was moved to the trash. */
+/** If the document was moved to the trash, shows a trash notice in place of the close reason. */
 async function reportTrashed(id: string, status: StatusLine): Promise<void> {
   const notice = await trashNotice(id)
   if (notice === null) return
@@ -137,7 +140,8 @@ interface LookupResult {
 }
 
 /**
- * Fetches a document, falling back to its offline copy during an outage. Shows an error if neither exists.
+ * Fetches a document, falling back to its offline copy during an outage. Shows an error if neither is
+ * available.
  */
 async function fetchOrLoadCached(main: HTMLElement, id: string): Promise<(LookupResult & { copy: OpenCopy }) | null> {
   let isRecalled = false
@@ -167,8 +171,8 @@ async function fetchOrLoadCached(main: HTMLElement, id: string): Promise<(Lookup
 }
 
 /**
- * Requests a document and its permissions until the service responds. Returns `null` if it is missing or
- * access is denied.
+ * Fetches a document and the user's permissions, retrying until the service responds. Returns `null` if the
+ * document does not exist or access is denied.
  */
 async function find(id: string, onError: (error: RequestError, role: AccessRole) => Promise<void>): Promise<LookupResult | null> {
   const fetchInfo = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
@@ -245,7 +249,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
       if (title !== info.title && document.activeElement !== field) show(title)
       return title === info.title
     } catch (error) {
-      // The status line reports a lost connection.
+      // Connection errors are already reported in the status line.
       return !isUnavailable(error)
     }
   })

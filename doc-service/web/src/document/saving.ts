@@ -1,12 +1,13 @@
-// Save progress. `desktop-client/src/session/saving.tsv` keeps it in sync with the desktop app.
+// Tracks save progress. The test cases in `desktop-client/src/session/saving.tsv` keep this logic in sync
+// with the desktop app.
 //
-// Between keystrokes, everything is saved for a few tens of milliseconds. These brief moments are ignored so
-// that the status text does not flicker.
+// While the user types, the document is fully saved for only a few tens of milliseconds between keystrokes.
+// These brief intervals are ignored so that the status text does not flicker.
 
-/** Time after the last edit before saving counts as settled. */
+/** Time after the last edit before the status can change to `settled`. */
 const SETTLED_AFTER_MS = 500
 
-/** Time without a response before saving counts as late. */
+/** Time without a response after which saving is reported as delayed. */
 const LATE_AFTER_MS = 3_000
 
 /** Save progress. */

@@ -7,7 +7,7 @@ import { fill, h, notify } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
 import { type Progress, SaveTracker } from './saving'
 
-/** The status before the document's first report. */
+/** The initial status, used until the document reports its own. */
 const AT_FIRST: Status = { connection: 'connecting', unsaved: 0, kept: true, reason: '', notice: '', people: [], summary: '' }
 
 /** Returns the save status label and icon. */
@@ -50,7 +50,10 @@ export class StatusLine {
   private readonly label = h('span', { class: 'saving-words' })
   private readonly icon = h('span', { class: 'saving-icon' })
   private readonly summary = h('span', { class: 'summary' })
-  /** Announces only what matters: nobody wants to hear "Saving" at every pause in typing. */
+  /**
+   * Announces only important changes, so that screen readers do not read out "Saving" at every pause in
+   * typing.
+   */
   private readonly spoken = h('span', { class: 'unseen', role: 'status' })
   private timer: ReturnType<typeof setTimeout> | undefined
   private wasOffline = false

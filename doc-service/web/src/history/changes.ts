@@ -38,7 +38,7 @@ export function drawChanges({ authors, runs, sheets }: Changes, figures?: Figure
   if (sheets.length > 0) return sheets.map(table)
   if (runs.length === 0) return [h('p', { class: 'quiet' }, messages.history.empty)]
   if (figures !== undefined) return [drawMarkdown(runs, draw, figures)]
-  // The number of runs may exceed the argument limit.
+  // There may be too many runs to pass as function arguments.
   const text = h('pre')
   for (const run of runs) text.append(draw(run, run.text))
   return [text]

@@ -32,7 +32,7 @@ export function openTrash(onRestore: () => Promise<void>): void {
     const confirmAction = (): void => {
       openDialog(words.question(title), [h('p', {}, words.foreverHint)], { label: words.forever, isDangerous: true, run })
     }
-    // Requests carry only the id, which refers to the last document that had it.
+    // Requests identify a document only by id. If the id was reused, it refers to the most recent document.
     const isLast = all.findIndex(other => other.id === id) === at
     return entry(
       title,
@@ -45,7 +45,10 @@ export function openTrash(onRestore: () => Promise<void>): void {
   void attempts.run(read)
 }
 
-/** Returns the notice for a document in the trash. Fails if it is not there, or the user had no access to it. */
+/**
+ * Returns the notice for a document in the trash. Fails if the document is not in the trash, or the user had
+ * no access to it.
+ */
 export async function fetchNotice(id: string): Promise<Child[]> {
   const path = `/trash/${encodeURIComponent(id)}`
   const { title, can_restore } = await request<TrashStatus>('GET', path, { document: id })

@@ -9,7 +9,7 @@ import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
-import type { Access, AccessRole, DocumentList, ListedDocument } from '../generated/http'
+import type { Access, AccessRole, DocumentList, DocumentSummary } from '../generated/http'
 import { messages } from '../messages'
 import { copiedIds, deleteCopy, deleteInaccessible, LIST, loadCopy, saveCopy } from '../offline/copies'
 import { reachable } from '../reachability'
@@ -37,7 +37,7 @@ const INVITED_MAX = 50
 interface Listing {
   /** The query sent: see `List.query`. */
   query: string
-  documents: ListedDocument[]
+  documents: DocumentSummary[]
   isWhole: boolean
 }
 
@@ -162,7 +162,7 @@ class List {
     }
   }
 
-  private saveCopy(documents: ListedDocument[]): void {
+  private saveCopy(documents: DocumentSummary[]): void {
     const { rights } = this
     const copied = JSON.stringify(documents)
     if (rights === undefined || copied === this.copied) return
@@ -173,13 +173,16 @@ class List {
 
   /** Shows the cached list and which of its documents are available offline. */
   private async showCopy(): Promise<void> {
-    const copy = this.recent === null ? await loadCopy<ListedDocument[]>(LIST) : undefined
+    const copy = this.recent === null ? await loadCopy<DocumentSummary[]>(LIST) : undefined
     if (copy !== undefined) this.recent ??= { query: '', documents: copy.info, isWhole: true }
     this.available = await copiedIds()
     this.show()
   }
 
-  /** Only a spreadsheet's own page can deliver its edits, because the service may reject some. */
+  /**
+   * A spreadsheet's unsaved edits can only be uploaded from its own page, because the service may reject some
+   * of them.
+   */
   private async showUnsavedSheets(): Promise<void> {
     if (getStored(HAS_SHEET_EDITS) === null) return
     const ids = await sheetEdits.documents()
@@ -215,7 +218,7 @@ class List {
   }
 
   /** Shows a button for each view, and for each folder of these documents. */
-  private showViews(documents: ListedDocument[]): void {
+  private showViews(documents: DocumentSummary[]): void {
     const ancestorFolders = (folder: string): string[] =>
       folder.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
     const folders = [...new Set(documents.flatMap(({ folder }) => (folder === undefined ? [] : ancestorFolders(folder))))].sort()
@@ -307,13 +310,14 @@ class List {
       gone.delete(info.id)
       let row = this.known.get(info.id)
       if (row === undefined) {
-        // The menu offers what the list's token allows. A link to this document may allow less.
+        // The menu is based on the permissions of the token used for the list. A link to this document may
+        // grant fewer permissions.
         if (token !== null) useToken(info.id, token, [])
         row = new Row(info, () => roleCanWrite(this.role), this.refresh)
         this.known.set(info.id, row)
       }
       row.show(info, now, this.available.includes(info.id))
-      // A row that does not move keeps focus.
+      // Avoid moving rows unnecessarily, so that they keep focus.
       const place: Element | null = before === null ? this.rows.firstElementChild : before.nextElementSibling
       if (place !== row.element) this.move(row.element, place)
       before = row.element
@@ -422,7 +426,10 @@ class List {
   }
 }
 
-/** Delivers edits from tabs closed before saving. Most users have none and never load the code. */
+/**
+ * Uploads edits from tabs that were closed before saving. Most users have no unsaved edits, so the code is
+ * loaded on demand.
+ */
 async function deliverUnsaved(): Promise<void> {
   void sendUnsent(() => {})
   if (getStored(HAS_EDITS) === null) return
@@ -430,7 +437,7 @@ async function deliverUnsaved(): Promise<void> {
   await deliverLeftovers()
 }
 
-/** Returns a link to a document the user has a token for, or `null` if it is no longer valid. */
+/** Returns a link to a document that the user has a token for, or `null` if the token is no longer valid. */
 async function linkTo(id: string): Promise<HTMLElement | null> {
   try {
     const { title } = await request<DocumentInfo>('GET', `${documentPath(id)}?format=info`, { document: id })

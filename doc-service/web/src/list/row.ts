@@ -3,7 +3,7 @@
 import { documentPath, pagePath } from '../address'
 import { request } from '../api'
 import { changes, confirmDelete, copyMenuItem, downloads, rename } from '../document/actions'
-import type { ListedDocument } from '../generated/http'
+import type { DocumentSummary } from '../generated/http'
 import { messages } from '../messages'
 import { roleCanWrite } from '../session'
 import { openDialog, promptText } from '../ui/dialog'
@@ -18,7 +18,7 @@ export class Row {
   private readonly title = h('span', { class: 'name' })
   private readonly facts = h('span', { class: 'facts' })
   private readonly star = h('button', { type: 'button', class: 'plain star', onclick: () => this.toggleStar() }, icon('star'))
-  // The exact time is a tooltip. It is formatted by `Intl`, whose first use takes 100 ms.
+  // The exact time is shown in a tooltip. It is formatted with `Intl`, which takes 100 ms on first use.
   private readonly time = h('time', {
     onpointerenter: () => {
       this.time.title = formatTimestamp(this.info.modified)
@@ -27,7 +27,7 @@ export class Row {
 
   /** `changed` is called after a local change to the document. */
   constructor(
-    public info: ListedDocument,
+    public info: DocumentSummary,
     private readonly canCreate: () => boolean,
     private readonly onChange: () => Promise<void>,
   ) {
@@ -49,7 +49,7 @@ export class Row {
   }
 
   /** Renders the document's current state. `isKept` means it is available offline. */
-  show(info: ListedDocument, now: number, isKept: boolean): void {
+  show(info: DocumentSummary, now: number, isKept: boolean): void {
     const menu = this.element.querySelector('.more')
     if (info.title !== this.info.title) menu?.setAttribute('aria-label', messages.moreAbout(info.title))
     this.info = info

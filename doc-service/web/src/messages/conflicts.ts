@@ -1,4 +1,4 @@
-// Conflicts between concurrent edits of a spreadsheet.
+// Messages about conflicts between concurrent spreadsheet edits.
 
 import { tr, trn } from './gettext'
 

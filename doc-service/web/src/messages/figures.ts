@@ -1,4 +1,4 @@
-// Images, ranges, charts and footnotes in documents.
+// Messages about images, ranges, charts and footnotes in documents.
 
 import { tr } from './gettext'
 

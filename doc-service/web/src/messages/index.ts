@@ -16,7 +16,7 @@ export const messages = {
   figures,
   comments,
 
-  // The list
+  // Document list
   documents: tr('Documents'),
   search: tr('Search documents'),
   newText: tr('New document'),

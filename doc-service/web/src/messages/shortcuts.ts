@@ -1,4 +1,4 @@
-// The sections of the keyboard shortcuts dialog: the toolbars and menus whose shortcuts they list, and other keys.
+// Sections of the keyboard shortcuts dialog, covering toolbar shortcuts, menu shortcuts and other keys.
 
 import { tr } from './gettext'
 

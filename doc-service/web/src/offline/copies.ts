@@ -16,13 +16,13 @@ const CACHE = `${STORAGE_NAME}.copies`
 /** Maximum number of cached documents. The least recently opened is evicted first. */
 const COPIES_MAX = 20
 
-/** Maximum copy size in bytes. */
+/** Maximum size of an offline copy, in bytes. */
 const COPY_BYTES_MAX = 16 * 1024 * 1024
 
-/** Interval between copies of a changing document. */
+/** Interval between offline copy updates while a document is changing. */
 const KEEP_EVERY_MS = 10_000
 
-/** The pseudo document id of the list. */
+/** The placeholder id under which the document list is cached. */
 export const LIST = ''
 
 /** The last seen state of a document or the list. */
@@ -34,7 +34,7 @@ export interface Copy<Info> {
 
 const urlOf = (id: string): string => `${ROOT}/copies?${new URLSearchParams({ id })}`
 
-/** Enough of a token to recognize it, but not to use it. */
+/** Returns a token suffix that is long enough to identify the token but cannot be used to authenticate. */
 const tokenSuffix = (token: string | null): string => token?.slice(-8) ?? ''
 
 /** Runs `work` on the cache. Returns `undefined` if the browser denies access. */
@@ -50,7 +50,9 @@ async function withCopies<T>(work: (cache: Cache) => Promise<T>): Promise<T | un
 const idsIn = async (cache: Cache): Promise<string[]> =>
   (await cache.keys()).map(({ url }) => new URL(url).searchParams.get('id') ?? LIST).filter(id => id !== LIST)
 
-/** Stores a copy, replacing the previous one: a line of JSON, then the content. */
+/**
+ * Stores an offline copy, replacing the previous one. The format is one line of JSON followed by the content.
+ */
 export async function saveCopy<Info>(id: string, { rights, info, content }: Copy<Info>): Promise<void> {
   const bytes = new Blob([JSON.stringify({ rights, info, mark: tokenSuffix(tokenFor(id)) }), '\n', content as BlobPart])
   await withCopies(async cache => {
@@ -60,7 +62,10 @@ export async function saveCopy<Info>(id: string, { rights, info, content }: Copy
   })
 }
 
-/** Returns a copy, or deletes it if access has expired or this browser no longer has its token. */
+/**
+ * Loads an offline copy. Deletes it instead if access has expired or this browser no longer has the
+ * corresponding token.
+ */
 export async function loadCopy<Info>(id: string): Promise<Copy<Info> | undefined> {
   return await withCopies(async cache => {
     const answer = await cache.match(urlOf(id))
@@ -78,13 +83,13 @@ export async function loadCopy<Info>(id: string): Promise<Copy<Info> | undefined
 /** Returns the ids of documents available offline. */
 export const copiedIds = async (): Promise<string[]> => (await withCopies(idsIn)) ?? []
 
-/** Removes one copy. */
+/** Removes one offline copy. */
 export async function deleteCopy(id: string): Promise<void> {
   if (id !== LIST) setStored(THREADS, null)
   await withCopies(async cache => await cache.delete(urlOf(id)))
 }
 
-/** Removes all copies. */
+/** Removes all offline copies. */
 export async function deleteCopies(): Promise<void> {
   setStored(THREADS, null)
   await withCopies(async () => await caches.delete(CACHE))
@@ -108,7 +113,10 @@ export async function deleteInaccessible(listed: DocumentInfo[] = []): Promise<v
   }
 }
 
-/** Removes whatever a rejected token may have covered: this copy, the list, and other documents. */
+/**
+ * Removes the offline copies that a rejected token may have granted access to: this document, the list, and
+ * other documents.
+ */
 export async function deleteAfterDenial(id: string): Promise<void> {
   await deleteCopy(id)
   if ((await loadCopy(LIST)) !== undefined) await access().catch(async error => isAccessDenied(error) && (await deleteCopy(LIST)))
@@ -123,8 +131,9 @@ export class OpenCopy {
   private isEnded = !canOpenOffline
 
   /**
-   * `content` is set if the page was opened from the copy. It must then wait for `confirmed` before
-   * connecting, or the copy could recreate a deleted document or merge into another of the same name.
+   * `content` is set if the page was opened from the offline copy. In that case, the page must wait for
+   * `confirmed` before connecting. Otherwise, the copy could recreate a deleted document or be merged into a
+   * different document with the same name.
    */
   constructor(
     private readonly rights: Access,
@@ -137,8 +146,8 @@ export class OpenCopy {
   }
 
   /**
-   * Marks the document as changed. `make` provides its content, immediately the first time and throttled
-   * after that.
+   * Marks the document as changed. `make` returns the content. It is called immediately on the first change,
+   * and later calls are throttled.
    */
   onChange(create: () => Uint8Array): void {
     if (this.isEnded) return

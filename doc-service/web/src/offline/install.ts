@@ -6,7 +6,7 @@ import { reachable } from '../reachability'
 import { h } from '../ui/dom'
 import { canOpenOffline } from './copies'
 
-/** Initial delay that leaves the bandwidth to the document. */
+/** Startup delay, so that installation does not compete with the document for bandwidth. */
 const START_AFTER_MS = 1_000
 
 /** Enables offline use on later visits, where the browser supports it. */

@@ -28,7 +28,7 @@ interface WorkerEvent {
 /** Timeout before falling back to the cached page. Matches the app's `SILENCE_S_MAX`. */
 const WAIT_MS_MAX = 5_000
 
-/** The list's URL. A proxy may mount it under one path and another service under another. */
+/** The URL of the document list. A proxy may serve several services under different paths. */
 const { scope } = self.registration
 const ASSETS = `${scope}assets/`
 const VERSIONS = `${scope} page `
@@ -61,7 +61,7 @@ async function install(): Promise<void> {
     if ((await cache.match(ASSETS + name, { ignoreVary: true })) === undefined) await cache.add(ASSETS + name)
   const headers = new Headers(answer.headers)
   for (const name of ['content-length', 'content-encoding']) headers.delete(name)
-  // This one page serves every path depth.
+  // The same cached page is used for URLs at any path depth.
   await cache.put(scope, new Response(html.replaceAll('"assets/', `"${ASSETS}`), { headers }))
   // Notify tabs now, because Chromium may leave this worker waiting while a tab keeps the old one busy.
   for (const tab of await self.clients.matchAll({ includeUncontrolled: true })) if (isPage(tab.url)) tab.postMessage(BUILD.script)

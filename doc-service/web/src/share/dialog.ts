@@ -1,8 +1,9 @@
-// The share dialog: the document's URL, or links with a role and an expiry, and the list of those links.
+// The share dialog. It shows either the document's URL, or the existing share links and a form for creating a
+// link with a role and an expiry.
 
 import { encodePathId, pagePath, ROOT } from '../address'
 import { type DocumentInfo, request } from '../api'
-import type { Access, CreatedLink, LinkList, ShareLink } from '../generated/http'
+import type { Access, CreateLinkResponse, LinkList, ShareLink } from '../generated/http'
 import { messages } from '../messages'
 import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
@@ -81,7 +82,7 @@ class Links {
 
   private async create(): Promise<void> {
     const body = { role: this.role.value, name: this.name.value.trim() || null, expires: this.expires.value || null }
-    const link = await request<CreatedLink>('POST', this.path, { body, document: this.info.id })
+    const link = await request<CreateLinkResponse>('POST', this.path, { body, document: this.info.id })
     fill(
       this.made,
       copyField(messages.newLink, location.origin + ROOT + link.address),

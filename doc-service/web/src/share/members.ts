@@ -18,10 +18,10 @@ const RIGHTS: [Permission, string][] = [
   ['owner', words.owns],
 ]
 
-/** Returns the list. `self` becomes the owner of a document that has none. */
+/** Returns the member list. If the document has no owner, `self` becomes the owner. */
 export function userList(document: string, self: string | undefined, attempts: RequestRunner): HTMLElement {
   const list = h('ul', { class: 'entries permissions', 'aria-label': words.members })
-  // Another user may have changed it while the dialog was open.
+  // Another user may have changed the sharing settings while the dialog was open.
   const current = async (): Promise<Required<Sharing> | undefined> => {
     const { sharing } = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
     if (sharing) return { workspace: null, people: {}, ...sharing }

@@ -1,7 +1,7 @@
 // Spreadsheets. The service computes what cells display, using the same code as the desktop app.
 //
 // - `page.ts`: the page. `link.ts`: its connection. `messages.ts`: the messages.
-// - `journal.ts`: persists unsaved commands for a later tab. `copy.ts`: caches the visible cells.
+// - `journal.ts`: persists unsaved commands across browser sessions. `copy.ts`: caches the visible cells.
 // - `pending-requests.ts`: buffers input until the service responds. `notice.ts`: notices over the grid.
 // - `status.ts`: the status line. `name-box.ts`: jumps to cells.
 // - `grid.ts`: the visible cells. `cell.ts`: cell rendering. `overlays.ts`: selections. `axis.ts`: positions.

@@ -6,12 +6,12 @@ import { Merges } from './grid/merges'
 import { type Group, layoutGroups } from './grid/outline'
 import type {
   CellRef,
+  CellView,
+  CollaboratorView,
+  FilterView,
   Index,
-  ShownCell,
-  ShownCollaborator,
-  ShownFilter,
-  ShownName,
-  ShownRule,
+  NamedRangeView,
+  RuleView,
   Tab,
   ViewportData,
 } from './protocol'
@@ -31,7 +31,7 @@ export interface Rectangle {
   right: number
 }
 
-/** The range about to be filled, or the row or column to drop before. */
+/** A drag preview: the range to be filled, or the drop position of the dragged rows or columns. */
 export interface Preview {
   filling?: [CellPosition, CellPosition]
   dropping?: { axis: 'rows' | 'cols'; to: number }
@@ -61,29 +61,29 @@ export class Model {
   used: CellPosition = [0, 0]
   /** Identifies the order of all rows, columns and sheets. */
   layout: number | undefined
-  people: ShownCollaborator[] = []
+  people: CollaboratorView[] = []
   /** The current user's color, as collaborators see it. */
   color: string | null = null
   selection: Selection = { active: [0, 0], extent: [0, 0] }
-  /** Earlier ranges in a Ctrl multi-selection. */
+  /** The previously selected ranges in a Ctrl+click multi-selection. */
   more: Selection[] = []
   merges = new Merges()
-  rules: ShownRule[] = []
-  /** The cells referenced by the open formula. */
+  rules: RuleView[] = []
+  /** The cells referenced by the formula being edited. */
   referred: Array<{ cells: Selection; color: number }> = []
   /** Named ranges and formulas. */
-  names: ShownName[] = []
+  names: NamedRangeView[] = []
   /** Ids of the frozen rows and columns. */
   frozen: [string[], string[]] = [[], []]
   /** Row and column groups. */
   groups: Record<'rows' | 'cols', Group[]> = { rows: [], cols: [] }
-  filter: ShownFilter | null = null
+  filter: FilterView | null = null
   /** Preview of the current drag. */
   preview: Preview = {}
   /** The latest active cell data from the service. */
   private content: Update['content']
   /** Keyed by `row * SHEET_COLS_MAX + column`. */
-  private cells = new Map<number, ShownCell>()
+  private cells = new Map<number, CellView>()
 
   /** Applies an update to cells, rows, columns and collaborators. */
   applyUpdate(update: Update): void {
@@ -114,14 +114,14 @@ export class Model {
   }
 
   /** Shows a cell optimistically until the service updates it. */
-  put(cell: ShownCell): void {
+  put(cell: CellView): void {
     const key = cell.at[0] * SHEET_COLS_MAX + cell.at[1]
     if ([cell.text, cell.typed, cell.long, cell.fill, cell.borders].every(part => part === undefined)) this.cells.delete(key)
     else this.cells.set(key, cell)
   }
 
   /** A visible cell's displayed content. */
-  cell(row: number, col: number): ShownCell | undefined {
+  cell(row: number, col: number): CellView | undefined {
     return this.cells.get(row * SHEET_COLS_MAX + col)
   }
 
@@ -148,7 +148,10 @@ export class Model {
     return content?.sheet === this.view.sheet && String(content.at) === String(this.selection.active) ? content : undefined
   }
 
-  /** The active cell's editable text after these commands, or `null` if only the service knows it. */
+  /**
+   * Returns the active cell's editable text after these commands are applied, or `null` if it must be fetched
+   * from the service.
+   */
   inputText(unanswered: Command[]): string | null {
     const { active } = this.selection
     for (const command of unanswered.toReversed()) {
@@ -173,8 +176,8 @@ export class Model {
   }
 
   /**
-   * The selection after remote edits moved its cells, which had these ids. Entire rows and columns stay fully
-   * selected.
+   * Remaps the selection after remote edits have moved its cells, using the cells' ids. Entire rows and
+   * columns stay fully selected.
    */
   remapSelection([one, other]: Range): Selection {
     const follow = (cell: Cell, [row, col]: CellPosition): CellPosition => {

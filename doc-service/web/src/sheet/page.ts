@@ -23,7 +23,7 @@ import { jump, moveSelection, next, TabRun } from './grid/keys'
 import { follow } from './grid/pointer'
 import { contains, Model, type Rectangle, type Selection } from './model'
 import { cellName, rangeName } from './names'
-import type { Axis, ShownNotice } from './protocol'
+import type { Axis, NoticeView } from './protocol'
 import { showUsers, summarize } from './status'
 import { SheetConnection } from './sync/connection'
 import { SheetCopy } from './sync/copy'
@@ -107,7 +107,7 @@ export class SheetPage {
     resolve: (conflicts, keep) => this.inGrid(() => this.dispatch({ do: 'resolve_conflicts', conflicts, keep })),
   })
 
-  /** The service's token for the values that the page shows. */
+  /** A token from the service that identifies the values currently displayed. */
   private seen: string | undefined
   private readonly tables: Tables
   private readonly parts: HTMLElement[]
@@ -247,7 +247,7 @@ export class SheetPage {
     this.parts.forEach(part => part.remove())
   }
 
-  // From the service
+  // Incoming messages
 
   private publishPresence(): void {
     const { sheet } = this.model.view
@@ -322,7 +322,7 @@ export class SheetPage {
     this.answers.receive(update)
   }
 
-  /** After a reconnect, drops data that precedes the expected sheet. */
+  /** After a reconnect, ignores data for other sheets until the previously active sheet arrives. */
   private withoutOtherSheets(update: Update): Update {
     if (this.awaited === null) return update
     if (update.sheets?.some(({ id, properties }) => id === this.awaited && !properties?.hidden) === false) this.awaited = null
@@ -386,7 +386,10 @@ export class SheetPage {
     if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(active)
   }
 
-  /** Keeps the edited cell and its references on target when rows or columns are inserted or deleted. */
+  /**
+   * Adjusts the position of the cell being edited, and its references, when rows or columns are inserted or
+   * deleted.
+   */
   private followEditor({ layout_id: layout, draft }: Update): void {
     if (draft !== undefined) this.editor.follow(draft)
     const request = layout === undefined ? null : this.editor.moveTo(layout)
@@ -399,12 +402,12 @@ export class SheetPage {
     this.select({ active: at, extent: at }, false)
   }
 
-  private onRejected({ n, code, words: reason }: ShownNotice): void {
+  private onRejected({ n, code, words: reason }: NoticeView): void {
     const known = messages.grid.refusals as Record<string, string>
     if (code === 'extended') return this.say(messages.grid.extended(reason))
     if (['emptied', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
     const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
-    // If the user has typed more since, show the text in a message instead.
+    // If the user has continued typing, show the rejected input in a message instead of reopening the editor.
     const canMend =
       ['formula', 'not_listed', 'moved'].includes(code) &&
       n === this.connection.last &&
@@ -425,7 +428,7 @@ export class SheetPage {
     if (!this.editor.isEditing) this.answers.wait()
   }
 
-  // To the service
+  // Outgoing messages
 
   /** Requests the visible cells plus a margin, unless already loaded. */
   private requestViewport(anew = false): void {
@@ -483,7 +486,7 @@ export class SheetPage {
 
   private show(sheet: string, first?: () => void): void {
     if (sheet === this.model.view.sheet) return first?.()
-    // A user editing a formula switches sheets to pick cells.
+    // While a formula is being edited, switching sheets is a way to select cells to reference.
     if (!this.editor.expectsReference) this.editor.enter()
     this.asked = null
     this.request({ do: 'look', sheet, rows: [0, 80], cols: [0, 30] }, first)
@@ -508,7 +511,7 @@ export class SheetPage {
     this.sendSelection()
   }
 
-  /** Selects cells, or inserts a reference to them into the open formula. */
+  /** Selects cells, or inserts a reference to them into the formula being edited. */
   private pick(selection: Selection, isPointing: boolean, adds?: boolean): void {
     if (isPointing) {
       selection = this.model.displayedSelection(selection)
@@ -547,7 +550,7 @@ export class SheetPage {
   }
 
   private enter(target: Target, text: string): void {
-    // Offline, a cell outside the downloaded part looks empty whatever it contains.
+    // While offline, cells that were not downloaded appear empty even if they have content.
     const seen = !this.connection.isOpen && target.cell.some(line => typeof line === 'number') ? '' : target.seen
     const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout, seen }
     if (!this.dispatch(command)) return
@@ -555,7 +558,7 @@ export class SheetPage {
     this.showInput(command)
   }
 
-  /** Describes a queueable command for the user. */
+  /** Returns a user-facing description of a command that can be queued. */
   private describe(command: Command): string {
     if (command.do === 'rename_sheet') return messages.kept.rename(command.name)
     if (command.do !== 'type') return messages.kept.resize
@@ -569,7 +572,8 @@ export class SheetPage {
     if (command.do !== 'type') return
     const { sheet, text } = command
     const at = this.model.position(command.at)
-    // Offline, no value will arrive, and an empty cell would look like a lost formula.
+    // While offline, the formula cannot be evaluated, and leaving the cell empty would suggest that the input
+    // was lost.
     if (at === null || sheet !== this.model.view.sheet || (text.startsWith('=') && this.connection.isOpen)) return
     const { typed: _1, long: _2, ...known } = this.model.cell(...at) ?? { at }
     this.model.put({ ...known, text })

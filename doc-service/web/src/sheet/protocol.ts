@@ -2,7 +2,7 @@
 
 export type ActionProgress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, };
 
-export type ActiveCellContent = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ShownValidation, };
+export type ActiveCellContent = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ValidationView, };
 
 export type Align = "left" | "center" | "right";
 
@@ -28,11 +28,17 @@ export type CellRef = [Index, Index] | string;
 
 export type CellValue = null | boolean | number | string;
 
+export type CellView = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, decimal?: string, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: DataBar, };
+
+export type ChartDescriptor = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], offset: [number, number], stacking: Stacking, size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
+
 export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter" | "area" | "picture" | "text";
 
 export type Choice = "general" | "number" | "currency" | "accounting" | "percent" | "date" | "time" | "date_time" | "duration" | "text";
 
 export type ClipboardFormats = { n: number, text: string, html: string, pages?: Array<string>, };
+
+export type CollaboratorView = { name: string, color: string, range?: [[number, number], [number, number]], };
 
 export type Columns = { col: number, names: Array<string>, header: boolean, };
 
@@ -99,9 +105,15 @@ export type DeletedPart = "row" | "column" | "sheet";
 
 export type FilterChoices = { col: number, values: Array<[string, string, boolean]>, more: boolean, condition: Condition | null, own: boolean, };
 
+export type FilterView = { row: number, cols: [number, number], set: Array<number>, shown: number, all: number, own: boolean, };
+
 export type Index = string | number;
 
-export type NumberChoice = { choice: Choice, code?: string, example: string, };
+export type NamedRangeView = { name: string, formula: string, };
+
+export type NoticeView = { n: number, code: string, words: string, };
+
+export type NumberFormatOption = { choice: Choice, code?: string, example: string, };
 
 export type OutlineChange = "group" | "ungroup" | "collapse" | "expand";
 
@@ -110,6 +122,8 @@ export type PageSetup = { landscape: boolean, paper: number, fit: [number, numbe
 export type RangeRef = [CellRef, CellRef] | string;
 
 export type RebasedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
+
+export type RuleView = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
 
 export type SavedFilter = { sheet: string, header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
 
@@ -120,22 +134,6 @@ export type SheetChange = { "hidden": boolean }
   | { "page": PageSetup };
 
 export type SheetProperties = { hidden: boolean, tab_color: string | null, hides_grid: boolean, iterates: boolean, page: PageSetup, };
-
-export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, decimal?: string, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: DataBar, };
-
-export type ShownChart = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], offset: [number, number], stacking: Stacking, size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
-
-export type ShownCollaborator = { name: string, color: string, range?: [[number, number], [number, number]], };
-
-export type ShownFilter = { row: number, cols: [number, number], set: Array<number>, shown: number, all: number, own: boolean, };
-
-export type ShownName = { name: string, formula: string, };
-
-export type ShownNotice = { n: number, code: string, words: string, };
-
-export type ShownRule = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
-
-export type ShownValidation = { words: Array<[string, string]>, strict: boolean, source: string, };
 
 export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
 
@@ -191,6 +189,8 @@ export type TypedCondition = { "values": Array<string> }
   | { "less": string }
   | { "between": [string, string] } | "empty" | "filled";
 
+export type ValidationView = { words: Array<[string, string]>, strict: boolean, source: string, };
+
 export type VerticalAlign = "top" | "middle" | "bottom";
 
 export type ViewRequest = { "do": "person", name: string, color: string | null, device: string | null, locale: string | null, year: number | null, dark: boolean, }
@@ -203,6 +203,6 @@ export type ViewRequest = { "do": "person", name: string, color: string | null, 
   | { "do": "table" } & TableQuery
   | { "do": "sync", mark: number, };
 
-export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<ShownCell>, cell_notes?: Array<CellNote>, charts?: Array<ShownChart>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberChoice>, rules?: Array<ShownRule>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<ShownName>, people?: Array<ShownCollaborator>, color?: string, notes?: Array<ShownNotice>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: ShownFilter | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<ShownCell>]>, };
+export type ViewUpdate = { sheets?: Array<Tab>, view?: ViewportData, sizes?: Sizes, used?: [number, number], cells?: Array<CellView>, cell_notes?: Array<CellNote>, charts?: Array<ChartDescriptor>, content?: ActiveCellContent, tools?: ToolbarState, formats?: Array<NumberFormatOption>, rules?: Array<RuleView>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<NamedRangeView>, people?: Array<CollaboratorView>, color?: string, notes?: Array<NoticeView>, copied?: ClipboardFormats, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: RebasedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: FilterView | null, own_filters?: Array<SavedFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<CellView>]>, };
 
-export type ViewportData = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<ShownCell>, merges?: Array<[number, number, number, number]>, };
+export type ViewportData = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<CellView>, merges?: Array<[number, number, number, number]>, };

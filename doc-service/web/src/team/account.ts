@@ -55,7 +55,7 @@ export function signInPrompt(): HTMLElement {
   return place
 }
 
-/** Creates another invitation for a member and returns its elements. */
+/** Creates a new invitation for a member and returns the elements that display it. */
 export async function invitationFor(member: string): Promise<HTMLElement[]> {
   return showCredential(await request('POST', `/members/${member}/invitations`))
 }

@@ -1,7 +1,7 @@
 // Converts pasted HTML to Markdown, and adds HTML on copy.
 //
-// The service does the conversion. A paste's plain text is inserted immediately, so there is no wait, and it
-// stays if offline. The Markdown then replaces it in a separate undo step.
+// The service does the conversion. On paste, the plain text is inserted immediately, so the user does not
+// have to wait. The Markdown then replaces it in a separate undo step. When offline, the plain text is kept.
 
 import { syntaxTree } from '@codemirror/language'
 import type { EditorState, Extension } from '@codemirror/state'
@@ -15,7 +15,10 @@ import { Preview } from './preview'
 /** Marks HTML as copied from a document, as in `shared/files/src/prose`. */
 const COPY = '<div data-rustidocs-copy'
 
-/** Longest selection also copied as HTML, in UTF-16 code units. Rendering it blocks the page. */
+/**
+ * Maximum length of a selection that is also copied as HTML, in UTF-16 code units. Rendering the HTML blocks
+ * the page.
+ */
 const COPY_LENGTH_MAX = 256 * 1024
 
 /** The document that the clipboard operates on. */
@@ -29,7 +32,7 @@ export interface ClipboardHost {
 
 /** Returns the extension for one editor. */
 export function clipboard(host: ClipboardHost): Extension {
-  /** Ranges of pastes still awaiting their Markdown. */
+  /** Pasted ranges that are still waiting to be converted to Markdown. */
   const waiting = new Set<{ from: number; to: number }>()
 
   const convert = async (view: EditorView, html: string, from: number, plain: string): Promise<void> => {

@@ -1,4 +1,5 @@
-// Highlights commented text. Highlights move with the text, so keystrokes need no search.
+// Highlights commented text. Highlights move with the text, so they do not have to be located again after
+// each keystroke.
 
 import { StateEffect, StateField } from '@codemirror/state'
 import { Decoration, type DecorationSet, EditorView } from '@codemirror/view'

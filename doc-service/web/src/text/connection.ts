@@ -26,10 +26,10 @@ const NOTHING = Uint8Array.of(SYNC, 2, 2, 0, 0)
 /** The close code for a deleted document. */
 const DELETED = 4410
 
-/** Delay before reporting a lost connection. Most recover sooner. */
+/** Delay before reporting a lost connection. Most connections are restored within this time. */
 const OFFLINE_AFTER_MS = 1_000
 
-/** Origin of edits left by an earlier tab. */
+/** Transaction origin for edits recovered from a previous browser tab. */
 const LEFTOVERS = 'leftovers'
 
 /** An open connection. */
@@ -41,13 +41,16 @@ export class TextConnection {
   /** Resolves once edits left by earlier tabs have been sent. */
   readonly brought: Promise<void>
   private readonly journal: Journal
-  /** Counts of local edits made and saved. */
+  /** The number of local edits, and how many of them have been saved. */
   private made = 0
   private saved = 0
-  /** For each update on this connection, the edit count that it covers once saved. */
+  /**
+   * For each update sent on this connection, the total number of local edits that are saved once that update
+   * is saved.
+   */
   private sent: number[] = []
   private savedUpdates = 0
-  /** True if the service has the edits made before this connection. */
+  /** True if the service has received the edits made before this connection was opened. */
   private hasCaughtUp = true
   private offline: ReturnType<typeof setTimeout> | undefined
   /** Journal entries from earlier tabs, removed once the edit with this number is saved. */
@@ -140,7 +143,7 @@ export class TextConnection {
     socket.onpart = () => {
       this.provider.wsLastMessageReceived = Date.now()
     }
-    // With the old clock, peers would think this user had left.
+    // If the awareness clock were not advanced, peers would still treat this user as disconnected.
     const { awareness } = this.provider
     awareness.setLocalState(awareness.getLocalState())
   }

@@ -95,7 +95,8 @@ export class Editor {
           EditorState.phrases.of(messages.editor),
           EditorState.allowMultipleSelections.of(true),
           undoByWords(this.undoManager),
-          // Undo reverts only local edits. We draw our own carets because theirs need inline styles.
+          // Undo reverts only local edits. We draw remote carets ourselves because the library's carets
+          // require inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
           sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager }),
           carets(text, awareness),
@@ -167,16 +168,17 @@ const permissions = (canWrite: boolean): Extension =>
   canWrite ? [] : [EditorState.readOnly.of(true), EditorView.contentAttributes.of({ 'aria-readonly': 'true' })]
 
 /**
- * Keeps the visible text still when a collaborator types above it. CodeMirror loses its scroll anchor if another
- * transaction, such as their caret's, follows in the same frame. Reading the layout makes it scroll right away.
+ * Keeps the visible text in place when a collaborator types above it. CodeMirror loses its scroll anchor if
+ * another transaction, such as a remote caret update, follows in the same frame. Reading the layout forces
+ * CodeMirror to scroll immediately.
  */
 const keepScrollAnchor = EditorView.updateListener.of(({ docChanged, selectionSet, view }) => {
   if (docChanged && !selectionSet) view.lineBlockAtHeight(0)
 })
 
 /**
- * Inserts typed text where the browser cannot: buffered type-ahead, and input that replaces several lines.
- * The browser would join those using inline styles, which the service's CSP forbids.
+ * Inserts typed text in cases that the browser cannot handle: buffered type-ahead, and input that replaces
+ * several lines. The browser would join the lines using inline styles, which the service's CSP forbids.
  */
 function insertText(event: InputEvent, view: EditorView): boolean {
   const { state } = view

@@ -9,7 +9,7 @@ export interface Embed {
   kind: 'picture' | 'range' | 'chart'
   /** The document that the reader needs access to. */
   document: string
-  /** Its path on the service. */
+  /** The resource's URL path on the service. */
   path: string
 }
 

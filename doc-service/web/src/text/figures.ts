@@ -13,10 +13,10 @@ const RECONNECT_MS = 2_000
 const RETRY_MS = 15_000
 const TICK_MS = 500
 
-/** Maximum concurrent requests. Browsers allow six connections per host. */
+/** Maximum number of concurrent requests. Browsers allow six connections per host. */
 const LOADING_MAX = 3
 
-/** Maximum cached figures, not counting those in the DOM. */
+/** Maximum number of cached figures, excluding figures currently in the DOM. */
 const KEPT_MAX = 100
 
 /** A figure's content: an image URL, cells, or an error message. */
@@ -25,15 +25,15 @@ type Content = { picture: string } | { cells: Excerpt } | { words: string }
 interface CacheEntry {
   embed: Embed
   content: Content
-  /** The response it was built from. An identical one is ignored. */
+  /** The response that the figure was built from. Identical responses are ignored. */
   answer: string
-  /** True if it may be stale because a request failed or was skipped. */
+  /** True if the figure may be stale because a request failed or was skipped. */
   isStale: boolean
-  /** True if it has been requested since its workbook last changed. */
+  /** True if the figure has been requested since its workbook last changed. */
   isCurrent: boolean
-  /** The earliest time of the next request, as `performance.now`. */
+  /** The earliest time at which the next request can be sent, as a `performance.now` timestamp. */
   due: number
-  /** The elements that show it, with their alt text. */
+  /** The elements that display the figure, mapped to their alt text. */
   elements: Map<HTMLElement, string>
 }
 
@@ -70,7 +70,7 @@ export class Figures {
       elements: new Map(),
     }
     this.known.set(embed.path, known)
-    // It was not refreshed while far off screen.
+    // The figure was not refreshed while it was far outside the viewport.
     known.isStale ||= known.answer !== '' && !known.isCurrent && known.due < performance.now() - RETRY_MS
     const element = h('span', { class: `figure is-${embed.kind}` })
     known.elements.set(element, words)

@@ -33,7 +33,9 @@ const keepCaretInCell = EditorState.transactionFilter.of(transaction => {
   return [transaction, { selection: EditorSelection.create([EditorSelection.cursor(at, -1, undefined, goalColumn)]) }]
 })
 
-/** Adapts typed or pasted text, so that it neither breaks out of a cell nor joins the grid above it. */
+/**
+ * Adjusts typed or pasted text so that it does not break out of a cell or become part of the table above it.
+ */
 export function fitToTable(state: EditorState, at: number, inserted: string): string | undefined {
   if (at === 0 || !isInGrid(state, at - 1)) return undefined
   const previous = state.sliceDoc(at - 1, at)

@@ -21,7 +21,7 @@ interface Edit {
   range: SelectionRange
 }
 
-/** Turns a format off if the whole selection has it, and on otherwise. */
+/** Removes a format if it already applies to the whole selection. Otherwise, applies it. */
 export const toggle =
   (mark: string): Command =>
   view => {
@@ -64,7 +64,7 @@ function atCaret(state: EditorState, at: number, mark: string): Edit {
   if (span.from === at) return withCaret(at + length)
   if (span.to === at) return withCaret(at - length)
   if (isBlank(doc, at, span.to) && !isBlank(doc, span.from, at)) {
-    // Formats nested inside this one continue after it.
+    // Formatting nested inside this span continues after the span ends.
     const inner = doc.sliceString(at, span.to - length).trim()
     return withCaret(span.to + inner.length, ...stepOut(doc, at, span.to, [...inner].reverse().join('') + inner))
   }
@@ -126,7 +126,10 @@ function scopes({ from, to, text }: Line): Part[] {
 const formattedNear = (doc: Text, caret: number, mark: string): Part[] =>
   scopes(doc.lineAt(caret)).flatMap(scope => formatted(doc, scope, mark, caret))
 
-/** Finds the spans that `mark` encloses, delimiters included. One that is being typed may be empty or end with a space. */
+/**
+ * Finds the spans enclosed by `mark`, including their delimiters. A span that is still being typed may be
+ * empty or end with a space.
+ */
 function formatted(doc: Text, scope: Part, mark: string, caret?: number): Part[] {
   const spans: Part[] = []
   const text = doc.sliceString(scope.from, scope.to)

@@ -5,7 +5,7 @@ import { type Extension, Prec } from '@codemirror/state'
 import { type Command, EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import { RequestError, request, WAIT_MS } from '../api'
 import { PICTURE_BYTES_MAX } from '../generated/constants'
-import type { UploadedImage } from '../generated/http'
+import type { ImageUploadResponse } from '../generated/http'
 import { messages } from '../messages'
 import { h } from '../ui/dom'
 import { Notice } from '../ui/notice'
@@ -33,7 +33,7 @@ class PendingInsertions {
 
 const places = ViewPlugin.fromClass(PendingInsertions)
 
-/** Inserts the paragraph from `make` below the line where the selection currently ends. */
+/** Inserts the paragraph returned by `make` below the last line of the current selection. */
 async function insertLater(view: EditorView, create: (notice: Notice) => Promise<string>): Promise<void> {
   const plugin = view.plugin(places)
   if (plugin === null) return
@@ -50,7 +50,7 @@ function add(view: EditorView, files: File[], hasNames: boolean): void {
   const send = async (body: File): Promise<string> => {
     if (body.size > PICTURE_BYTES_MAX) throw new RequestError(413, '')
     const path = `/documents/${encode(document)}/pictures`
-    const { address } = await request<UploadedImage>('POST', path, { body, document, wait: WAIT_MS.file })
+    const { address } = await request<ImageUploadResponse>('POST', path, { body, document, wait: WAIT_MS.file })
     return markdownOf(address, hasNames ? body.name.replace(/\.\w+$/, '') : '')
   }
   void insertLater(view, async notice => {
@@ -77,7 +77,8 @@ export const inserting: Extension = [
     EditorView.domEventHandlers({
       paste({ clipboardData }, view) {
         const files = imageFiles(clipboardData)
-        // Spreadsheet apps also offer cells as an image, and file managers offer file names as text.
+        // Spreadsheet apps also put an image of the copied cells on the clipboard, and file managers add the
+        // file names as text.
         const words = clipboardData?.getData('text/plain') ?? ''
         const isFile = files.some(({ name }) => words.includes(name) || words.includes(encodeURI(name)))
         if (files.length === 0 || view.state.readOnly || (words !== '' && !isFile)) return false

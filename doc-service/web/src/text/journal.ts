@@ -9,18 +9,18 @@ import { HAS_EDITS, setStored } from '../storage'
 /** Delay before journaling an edit while online. Most edits are saved sooner. */
 const WRITE_WAIT_MS = 300
 
-/** Maximum entries before they are merged into one. */
+/** Maximum number of entries before they are merged into one. */
 const ENTRIES_MAX = 500
 
 /** An edit, or several that were merged. */
 interface Edit {
-  /** Number of the last edit in it. */
+  /** Sequence number of the last edit in this entry. */
   number: number
   update: Uint8Array
   written: boolean
 }
 
-/** Edits left by an earlier tab. */
+/** Unsaved edits recovered from a previous browser tab. */
 export interface OrphanedEdits {
   update: Uint8Array
   keys: IDBValidKey[]
@@ -67,7 +67,7 @@ export class Journal {
     void textEdits.change(store => edits.forEach(edit => store.put(edit.update, this.key(edit)))).catch(this.onError)
   }
 
-  /** Reads the edits that earlier tabs left for this document. */
+  /** Reads this document's unsaved edits from previous browser tabs. */
   async orphanedEdits(): Promise<OrphanedEdits | null> {
     const range = keysOf(this.document)
     try {

@@ -34,7 +34,7 @@ export function blockAt(doc: Text, at: number, test: (line: string) => boolean):
   return lines
 }
 
-/** Applies a change. A caret at the change moves past it. */
+/** Applies a change. If the caret is at the changed position, it moves to the end of the inserted text. */
 export function change(view: EditorView, spec: ChangeSpec): void {
   const changes = view.state.changes(spec)
   const { anchor, head } = view.state.selection.main
@@ -119,7 +119,8 @@ function renumber(view: EditorView, count: number): void {
     open.push({ depth: lead.length, last: number })
     // The following item may have become the first of a nested list, which must start at 1.
     const isOwn = line.number >= first && line.number < first + count + (last === undefined ? 1 : 0)
-    // Replace the whole marker: two colliding markers can be told apart, but two colliding numbers cannot.
+    // Replace the whole marker, because two concurrently inserted markers can be told apart, whereas two
+    // numbers would run together.
     const [from, insert] = [line.from + lead.length, (number ?? '') + marker.slice(digits.length)]
     if (isOwn && insert !== marker) changes.push({ from, to: from + marker.length, insert })
   }

@@ -13,17 +13,20 @@ const GRID_CHARS_MAX = 32_000
 
 type Mark = 'hidden' | 'blank' | 'bullet' | 'number' | 'task' | 'done' | 'bar' | 'rule'
 type Block = 'codeBlock' | 'table' | 'grid'
-/** `math` replaces its source; the others are rendered after theirs. */
+/** A `math` widget replaces its source text. Other widgets are rendered after their source text. */
 type WidgetKind = 'embed' | 'contents' | 'math' | 'mathSource'
 
-/** A source range and its style. `hidden` takes up no space; `blank` leaves its space empty. */
+/**
+ * A source range and its style. A `hidden` span takes up no space, while a `blank` span is invisible but
+ * keeps its width.
+ */
 export interface Span {
   from: number
   to: number
   kind: Mark | Block | WidgetKind | 'prefix' | 'code' | 'footnote'
   /** An embed's URL and alt text. */
   embed?: [string, string]
-  /** The number shown instead of an item's digits. */
+  /** The number displayed for a list item, in place of the number in the source. */
   number?: number
 }
 

@@ -10,10 +10,10 @@ import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
 import { h, notify } from '../ui/dom'
 
-/** Maximum roots listed in the banner. */
+/** Maximum number of root types listed in the banner. */
 const NAMES_MAX = 3
 
-/** Delay from an edit to the next check, which makes the service read the whole document. */
+/** Delay between an edit and the next check. Each check requires the service to read the whole document. */
 const LOOK_AFTER_MS = 2000
 
 /** Shows the banner below `root` while the document has other roots. Returns a cleanup function. */

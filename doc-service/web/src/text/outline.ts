@@ -4,7 +4,7 @@ import { ensureSyntaxTree, syntaxTree } from '@codemirror/language'
 import type { EditorState } from '@codemirror/state'
 import { spansOf } from './markup'
 
-/** Maximum headings in an outline. A longer list would be unusable. */
+/** Maximum number of headings in an outline. A longer list would be unusable. */
 const HEADINGS_MAX = 500
 
 /** Time limit for parsing the rest of a long document. */
@@ -17,7 +17,7 @@ export interface Heading {
   words: string
 }
 
-/** Returns the first non-empty headings. */
+/** Returns the document's non-empty headings, up to the limit. */
 export function outline(state: EditorState, parseMs = PARSE_MS): Heading[] {
   const tree = ensureSyntaxTree(state, state.doc.length, parseMs) ?? syntaxTree(state)
   const headings: Heading[] = []

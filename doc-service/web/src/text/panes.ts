@@ -29,7 +29,7 @@ const TABLE_MENU = [
   ['deleteRow', 'deleteColumn'],
 ] as const
 
-/** Longest heading in the outline: the menu must fit on a phone. */
+/** Maximum length of a heading in the outline, so that the menu fits on a phone screen. */
 const HEADING_CHARS_MAX = 32
 
 /** Set while the user prefers the source view. */
@@ -120,7 +120,8 @@ export class Panes {
     addEventListener('keydown', event => event.key === 'p' && (isMac ? event.metaKey : event.ctrlKey) && this.print(event), {
       signal,
     })
-    // An empty document has nothing to read, and must accept typing.
+    // An empty document opens in the editor, since there is nothing to preview and the user needs to be able
+    // to type.
     const prefersPreview = getStored(MODE) === 'preview' && view.state.doc.length > 0
     this.show(!canWrite || prefersPreview ? 'preview' : 'edit', false)
   }
@@ -201,7 +202,7 @@ export class Panes {
     const items = outline(view.state).map(({ at, level, words }, index) => ({
       label: '\u2003'.repeat(level - 1) + (words.length > HEADING_CHARS_MAX ? `${words.slice(0, HEADING_CHARS_MAX)}…` : words),
       run: () => {
-        // Others may have typed while the menu was open.
+        // Other users may have edited the document while the menu was open.
         const anchor = outline(view.state)[index]?.at ?? Math.min(at, view.state.doc.length)
         view.dispatch({ selection: { anchor }, effects: EditorView.scrollIntoView(anchor, { y: 'start', yMargin: 24 }) })
         this.preview.reveal(anchor)

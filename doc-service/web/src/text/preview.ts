@@ -19,7 +19,7 @@ import { alignOf } from './tables'
 /** Allowed link URLs. */
 const LINKS = /^(https?:|mailto:|tel:|#|\/(?!\/)|[^:/?#]+([/?#]|$))/i
 
-/** Maximum empty cells used to pad a short table row. */
+/** Maximum number of empty cells used to pad a short table row. */
 const FILLED_CELLS_MAX = 16
 
 /** Simple elements and their tags. */

@@ -8,8 +8,8 @@ import { fill, h, notify } from '../ui/dom'
 import { encode, markdownOf } from './embeds'
 
 /**
- * This cell's address identifies the first sheet. The whole sheet is suggested, so that no new or sorted row
- * is missed.
+ * Requested to identify the first sheet. The dialog suggests embedding the whole sheet, so that no rows are
+ * missed after rows are added or sorted.
  */
 const FIRST_CELL = 'A1'
 
@@ -24,7 +24,7 @@ export function promptRange(): Promise<string> {
   const part = h('select', { onchange: () => showCells() })
   const cells = h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false' })
   const cellsField = h('label', { class: 'field' }, words.cells, cells)
-  // A single-document link cannot list documents.
+  // A share link for a single document does not grant permission to list documents.
   const onError = (error: RequestError): void => notify(hint, [401, 403].includes(error.status) ? words.noSheet : error.message)
   const showCells = (): void => {
     cells.required = part.value === ''

@@ -1,5 +1,5 @@
-// Unsaved edits from closed tabs. The document list delivers them, so they need not wait until the document
-// is reopened.
+// Recovers unsaved edits from closed tabs. The document list page sends them to the service without waiting
+// for the document to be reopened.
 
 import { access } from '../access'
 import { textEdits } from '../database'
@@ -7,7 +7,7 @@ import { roleCanWrite, type Status, session } from '../session'
 import { HAS_EDITS, setStored } from '../storage'
 import { TextConnection } from './connection'
 
-/** Maximum documents per visit. The next visit delivers the rest. */
+/** Maximum number of documents recovered per visit. The rest are recovered on the next visit. */
 const DOCUMENTS_MAX = 20
 
 /** Timeout per document. */
@@ -19,7 +19,7 @@ export async function sendOrphanedEdits(): Promise<void> {
     try {
       await deliver(document)
     } catch {
-      // The journal keeps them.
+      // The edits remain in the journal.
     }
   }
   if ((await textEdits.documents()).length === 0) setStored(HAS_EDITS, null)

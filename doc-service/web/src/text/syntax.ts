@@ -25,7 +25,7 @@ const definitionAt = (text: string): number => {
   return text[label] === ':' && label > 0 ? label + 1 : 0
 }
 
-/** Longest bare URL that becomes a link. */
+/** Maximum length of a bare URL that is converted to a link. */
 const URL_CHARS_MAX = 2_048
 
 /**

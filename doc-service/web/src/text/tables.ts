@@ -101,7 +101,10 @@ export const insertColumn = (isRight: boolean): Command =>
     return select(view, table, table.row, column)
   })
 
-/** Swaps a row with its neighbor. Always copies the lower one, so that identical swaps collide. */
+/**
+ * Swaps a row with its neighbor. The lower row is always the one copied, so that identical concurrent swaps
+ * insert at the same position.
+ */
 export const moveRow = (isDown: boolean): Command =>
   inTable((view, table) => {
     const lower = table.row + Number(isDown)
@@ -124,7 +127,7 @@ export const moveColumn = (isRight: boolean): Command =>
     return placeCaret(view, table, table.row, right - Number(!isRight))
   })
 
-/** Moves the text between the second and the third position to the first one. */
+/** Takes three positions, and moves the text between the last two to the first. */
 const moveTextBack = ({ state }: EditorView, [at = 0, from = 0, to = 0]: number[]): ChangeSpec => [
   { from: at, insert: state.sliceDoc(from, to) },
   { from, to },
@@ -144,7 +147,7 @@ export const deleteColumn = inTable((view, table) => {
   return columns === 1 || placeCaret(view, table, row, Math.min(column, columns - 2))
 })
 
-/** Pads all rows, then changes each one given its pipe positions. */
+/** Pads all rows, then edits each row based on the positions of its pipes. */
 function changeRows(view: EditorView, table: Table, spec: (pipes: number[], row: number) => ChangeSpec): void {
   change(
     view,
@@ -155,7 +158,10 @@ function changeRows(view: EditorView, table: Table, spec: (pipes: number[], row:
   change(view, blockAt(view.state.doc, table.rows[0]!.from, isRow).map(pipesOf).map(spec))
 }
 
-/** Keeps a caret in its cell after another user has moved or deleted cells. It was at `from`, and is at `to` now. */
+/**
+ * Keeps the caret in its cell after another user has moved or deleted cells. `from` is the caret's old
+ * position and `to` is its new position.
+ */
 export function followCell(before: Text, from: number, doc: Text, to: number): number | undefined {
   const [old, table, line] = [tableAt(before, from), tableAt(doc, to), before.lineAt(from)]
   if (old === undefined || table === undefined || !isInOneCell(line, [from])) return undefined
@@ -200,7 +206,7 @@ export const guardBorder = (forward: boolean): Command =>
     return isAtBorder
   })
 
-/** True if all positions are in the same cell, and it has its closing pipe. */
+/** True if all positions are in the same cell and that cell has a closing pipe. */
 export const isInOneCell = ({ from, text }: Line, positions: number[]): boolean =>
   cellsOf(text).some(([start, end]) => end < text.length && positions.every(at => from + start <= at && at <= from + end))
 

@@ -5,8 +5,8 @@ import { ViewPlugin } from '@codemirror/view'
 import type * as Y from 'yjs'
 
 /**
- * Groups a typed word and its trailing spaces into one undo step, however long it takes. Other edits are
- * grouped until a pause. Must precede the extension that changes the shared text.
+ * Groups a typed word and its trailing spaces into one undo step, regardless of typing speed. Other edits are
+ * grouped until the user pauses. Must be registered before the extension that changes the shared text.
  */
 export function undoByWords(manager: Y.UndoManager): Extension {
   let last: { isSpace: boolean; end: number } | null = null

@@ -11,7 +11,7 @@ import { contentsElement, mathElement } from './parts'
 /** Refresh interval for a table of contents. */
 const CONTENTS_MS = 1_000
 
-/** Parse time budget for a long document. The next refresh continues. */
+/** Time budget for parsing a long document. Parsing resumes at the next refresh. */
 const CONTENTS_PARSE_MS = 20
 
 /** An image, range or chart. Clicking it moves the caret to its source. */

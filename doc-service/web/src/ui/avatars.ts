@@ -4,7 +4,7 @@ import { messages } from '../messages'
 import { initials, type User } from '../user'
 import { fill, h } from './dom'
 
-/** Maximum avatars in the header. The rest appear as a count. */
+/** Maximum number of avatars in the header. The remaining users are shown as a count. */
 const DISCS_MAX = 4
 
 /** Creates an avatar. */

@@ -11,7 +11,7 @@ import { groupItems, type MenuItem } from './menu'
 export interface Control {
   id: string
   label: string
-  /** Its shortcut, formatted for display. Empty if it has none. */
+  /** The keyboard shortcut, formatted for display, or an empty string if there is none. */
   keys: string
   /** The conditions under which it is available. */
   needs: string[]
@@ -46,7 +46,10 @@ export function controls(name: string): Control[][] {
   return groups.filter(lines => lines.length > 0).map(lines => lines.map(parse))
 }
 
-/** Throws if a control is not implemented, so that tests catch one that only the desktop app has. */
+/**
+ * Throws if a control has no handler, so that tests catch controls that are implemented only in the desktop
+ * app.
+ */
 export function handlerFor<T>(handlers: Record<string, T>, { id }: Control): T {
   const handler = handlers[id]
   if (handler === undefined) throw new Error(`no handler for the control "${id}"`)
@@ -57,7 +60,10 @@ export function handlerFor<T>(handlers: Record<string, T>, { id }: Control): T {
 export const toolGroups = (name: string, button: (control: Control) => Child): HTMLElement[] =>
   controls(name).map(group => h('div', { class: 'tools' }, ...group.map(button)))
 
-/** Creates a toolbar button. Clicking it keeps the focus in the document, and an on-screen keyboard open. */
+/**
+ * Creates a toolbar button. Clicking it does not move focus out of the document or close the on-screen
+ * keyboard.
+ */
 export function toolButton({ id, label, keys }: Control, onclick: () => void): HTMLButtonElement {
   const title = keys === '' ? label : `${label} (${keys})`
   return h(

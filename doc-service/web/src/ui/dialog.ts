@@ -7,11 +7,14 @@ import { icon } from './icons'
 /** The dialog's primary button. */
 interface Action {
   label: string
-  /** Label for the close button, if closing cancels nothing. */
+  /** Label for the close button, for dialogs where there is nothing to cancel. */
   dismiss?: string
   /** True if the action is destructive. */
   isDangerous?: boolean
-  /** The dialog waits for it. On failure, the dialog stays open and shows the error. */
+  /**
+   * Runs the action. The dialog waits for it to complete. If it fails, the dialog stays open and shows the
+   * error.
+   */
   run: () => Promise<void>
 }
 

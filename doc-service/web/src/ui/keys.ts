@@ -30,7 +30,7 @@ export function type(text: string): void {
   if (isLeft && isField(document.activeElement)) command('insertText', text)
 }
 
-/** Pastes into the focused element. `timeStamp` is when the clipboard held this data. */
+/** Pastes into the focused element. `timeStamp` is the time the data was read from the clipboard. */
 export function paste(forms: Record<string, string>, timeStamp: number): void {
   const clipboardData = { getData: (form: string) => forms[form] ?? '' }
   const event = Object.defineProperties(new Event('paste', EVENT), {

@@ -15,7 +15,7 @@ export interface MenuItem {
   startsGroup?: boolean
   /** Items that replace the menu when this one is chosen. */
   submenu?: MenuItem[]
-  /** True if it returns to the parent menu. */
+  /** True if this item navigates back to the parent menu. */
   isBack?: boolean
   run: () => void
 }
@@ -34,7 +34,7 @@ interface Handlers {
   /** Restores keyboard focus. */
   focus: () => void
   onClose?: () => void
-  /** True if a click there does not close the menu. */
+  /** Returns true if a click on the given target should leave the menu open. */
   owns?: (target: Node) => boolean
 }
 

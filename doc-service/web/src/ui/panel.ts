@@ -33,7 +33,7 @@ export class RequestRunner {
     const onchange = async (): Promise<void> => {
       await this.run(async () => {
         const wanted = select.value as T
-        // Show the service's value, even after a failure.
+        // Always show the value stored by the service, even if the request failed.
         select.value = value
         await onSelect(wanted)
         select.value = value = wanted

@@ -7,7 +7,7 @@
 import { setAttribute } from './dom'
 import { letterOf, paste, press, type } from './keys'
 
-/** Maximum buffered inputs: ten minutes of fast typing. */
+/** Maximum number of buffered input events, enough for ten minutes of fast typing. */
 const HELD_MAX = 4_096
 
 /** Modifiers and browser keys. Ctrl+V also arrives as a paste event. */
@@ -81,7 +81,7 @@ export function listen(): void {
   addEventListener('beforeinput', onInput, true)
   addEventListener('paste', onPaste, true)
   addEventListener('compositionstart', beginComposition, true)
-  // The next syllable may start immediately, and would not survive a focus change.
+  // The IME may start composing the next syllable immediately, and a focus change would discard it.
   addEventListener(
     'compositionend',
     () => {
@@ -120,7 +120,7 @@ function onKeyDown(event: KeyboardEvent): void {
     (key === 'Tab' || (control && key === 'r')) &&
     (event.target as Element).matches('[data-type-ahead=opening]')
   if (leaves || NOT_HELD.test(key) || (control && NOT_HELD_WITH_CONTROL.test(key)) || !intercept(event)) return
-  // These deliver their text in other events.
+  // The text for these keystrokes arrives in separate events.
   if (event.isComposing || event.keyCode === 229 || key === 'Dead') return
   event.preventDefault()
   const text = letterOf(event) ?? (key === 'Enter' || key === 'Tab' ? ' ' : '')

@@ -1,4 +1,5 @@
-//! Random formulas typical of households and small businesses, over the test tables' cells.
+//! Generates random formulas typical of household and small business spreadsheets, referencing the test data
+//! cells.
 
 use rustidocs_runtime::rng::Rng;
 

@@ -1,4 +1,5 @@
-//! Compares random formulas with LibreOffice. Any differing non-error value is our bug.
+//! Compares the results of random formulas with LibreOffice's. Any mismatch in a non-error value is a bug on
+//! our side.
 //!
 //! One `soffice` invocation computes all formulas in a run by converting a flat document to CSV. Add any
 //! failing formula and its value to `found.tsv`.

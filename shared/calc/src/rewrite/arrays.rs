@@ -32,7 +32,7 @@ impl Rewriter {
             ("OFFSET", [given @ .., Node::EmptyArgKind]) if given.len() >= 3 => {
                 Some(self.build_call(name, given))
             }
-            // The height defaults to the reference's.
+            // The height defaults to the height of the reference.
             ("OFFSET", [from, rows, cols, Node::EmptyArgKind, width]) => {
                 let height = self.build_call("ROWS", std::slice::from_ref(from));
                 Some(
@@ -97,7 +97,7 @@ impl Rewriter {
                 // An omitted argument means 0 or the first option. The engine ignores or rejects it.
                 match (name, place, &arg) {
                     ("NETWORKDAYS" | "WORKDAY", 2, _) | ("NETWORKDAYS.INTL" | "WORKDAY.INTL", 3, _) => {
-                        // A single empty cell is not a holiday.
+                        // A single empty cell in the holidays argument must not be treated as a date.
                         *arg = criteria::as_range(arg);
                     }
                     ("COUNT" | "COUNTA" | "AVERAGE" | "MEDIAN", _, Node::EmptyArgKind) => {
@@ -413,7 +413,7 @@ impl Rewriter {
             return Err(Unsupported);
         };
         let name = FUNCTIONS.get((*function as usize).wrapping_sub(1)).ok_or(Unsupported)?;
-        // The engine is unaware of hidden rows. Only SUBTOTAL can skip other subtotals.
+        // The engine does not track hidden rows. Only SUBTOTAL can skip other subtotals.
         let mut args = rest.to_vec();
         // A computed array has no subtotals.
         let options = if is_reference(&rest[0]) { *options as u8 } else { *options as u8 | 4 };

@@ -1,7 +1,7 @@
 //! Floating-point cancellation residue: 0.1+0.2-0.3 is 5.55E-17 in binary, but should be 0.
 //!
 //! A sum that is compared, multiplied or passed to a function is always rewritten. A top-level sum is
-//! rewritten only once a cell has shown a residue, because most sums have none.
+//! rewritten only after it has produced a rounding error in some cell, because most sums never do.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait};
 use super::Rewriter;
 use super::shape::{StaticType, ValueShape, kind, name_of};
 
-/// Largest possible residue. Larger values are not checked.
+/// Upper bound for a cancellation error. Larger values are not checked.
 const REMAINDER_MAX: f64 = 1e-3;
 
-/// Returns the engine indexes of a sheet's formulas whose values may be residues.
+/// Returns the engine indexes of the formulas on a sheet whose values may be cancellation errors.
 pub(crate) fn formulas_with_residue(sheet: &Worksheet) -> Vec<usize> {
     let formula_at = |(row, col): (i32, i32)| sheet.cell(row, col).and_then(|cell| cell.get_formula());
     let cells = sheet.sheet_data.cells().filter_map(|(_, _, cell)| {
@@ -33,7 +33,8 @@ pub(crate) fn formulas_with_residue(sheet: &Worksheet) -> Vec<usize> {
     formulas
 }
 
-/// Returns true if this sum's residue could affect a result computed from it. Impossible for integers.
+/// Returns true if a rounding error in this sum could affect a result computed from it. This cannot happen
+/// with integers.
 pub(super) fn may_leave_residue(node: &Node) -> bool {
     let whole = |node: &Node| matches!(node, Node::NumberKind(number) if number.fract() == 0.0);
     match node {
@@ -68,7 +69,7 @@ impl Rewriter {
         self.snap_to_zero(&node).unwrap_or(node)
     }
 
-    /// Rewrites the arguments of a function that would expose their residue.
+    /// Rewrites the arguments of a function that is sensitive to cancellation errors.
     pub(super) fn snap_arguments(&mut self, name: &str, node: &mut Node) {
         if let Node::FunctionKind { args, .. } = node
             && has_trait(name, FunctionTrait::ShowsRest)

@@ -2,9 +2,10 @@
 //! cells, `<=text` and `>=text` are swapped, `>10%` is parsed as text, and an array of criteria matches
 //! nothing.
 //!
-//! Such a criterion is split into two that the engine gets right and that never match the same cell. `<>x`
-//! becomes `<>x*` and `x?*`: cells that do not start with x, and cells that continue after x. `<=x` becomes
-//! `<x` and `=x`. For `<>5` the engine also finds the text `5`, which is subtracted again.
+//! Each affected criterion is split into two mutually exclusive criteria that the engine evaluates correctly.
+//! `<>x` becomes `<>x*` and `x?*`, which match cells that do not start with x and cells that have more text
+//! after x. `<=x` becomes `<x` and `=x`. For `<>5`, the engine also matches the text `5`, so those matches
+//! are subtracted.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
@@ -25,7 +26,7 @@ enum Aggregation {
     Min,
 }
 
-/// A criterion in a form that the engine gets right.
+/// A criterion in a form that the engine evaluates correctly.
 enum Criterion {
     One(Node),
     Two(Node, Node),
@@ -35,7 +36,8 @@ enum Criterion {
         then: Box<Criterion>,
         other: Box<Criterion>,
     },
-    /// `<>` and `=` applied to the same number. Strings that match the latter are wrongly included.
+    /// The `<>` and `=` criteria for the same number. The engine incorrectly includes strings that match the
+    /// `=` criterion.
     NoNumber {
         whole: Node,
         equal: Node,
@@ -128,7 +130,7 @@ impl Rewriter {
         if criteria.iter().filter(is_split).count() <= SPLIT_MAX {
             return self.build_match(goal, values, &mut Vec::new(), &criteria);
         }
-        // Each split doubles the formula, so with many criteria no splits are allowed.
+        // Each split doubles the size of the formula, so splitting is disabled when there are many criteria.
         let mut tests = Vec::new();
         for (range, criterion) in &mut criteria {
             while let Criterion::Either { test, other, .. } = criterion {
@@ -339,7 +341,7 @@ impl Rewriter {
             "<>" => {
                 let equal =
                     "IF(ISNUMBER(_a),\"=\"&_a,IF(ISTEXT(_a),IF(_a=\"\",_b,IFERROR(\"=\"&VALUE(_a),_b)),_b))";
-                // No text equals an error.
+                // A text value never equals an error value.
                 let equal = self.fill(equal, &[value.clone(), Node::StringKind("=#N/A".to_owned())]);
                 Criterion::NoNumber { whole, equal }
             }
@@ -348,7 +350,7 @@ impl Rewriter {
         Criterion::Either { test, then, other: Box::new(other) }
     }
 
-    /// Converts a criterion from a cell or function, which could be anything.
+    /// Converts a criterion that comes from a cell or function, whose value is not known in advance.
     fn dynamic_criterion(&mut self, criterion: &Node) -> Criterion {
         let one = std::slice::from_ref(criterion);
         let test = self.fill(

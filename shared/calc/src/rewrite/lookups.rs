@@ -26,8 +26,7 @@ impl Rewriter {
         self.fill(&template, &[text.clone(), self.metadata_cell(1, 2)])
     }
 
-    /// Rewrites a lookup of a single value. Returns `None` if the engine gets it
-    /// right.
+    /// Rewrites a lookup of a single value. Returns `None` if no rewrite is needed.
     pub(super) fn rewrite_sorted_lookup(
         &mut self,
         name: &str,
@@ -131,7 +130,7 @@ impl Rewriter {
         })
     }
 
-    /// Rewrites `XLOOKUP`. Returns `None` if the engine gets it right.
+    /// Rewrites `XLOOKUP`. Returns `None` if no rewrite is needed.
     fn xlookup(&mut self, what: &Node, list: &Node, results: &Node, rest: &[Node]) -> Option<Node> {
         let (missing, how) = rest.split_first().unwrap_or((&Node::EmptyArgKind, &[]));
         let place = match self.match_position(what, list, how) {
@@ -153,8 +152,8 @@ impl Rewriter {
         Some(self.fill(&format!("IF(ISNA(_a),IF(ISERROR(_d),_d,_c),{found})"), &parts))
     }
 
-    /// Rewrites the search in `XMATCH` and `XLOOKUP`, where the engine matches empty cells. Returns `None` if
-    /// the engine gets it right.
+    /// Rewrites the search in `XMATCH` and `XLOOKUP`, where the engine incorrectly matches empty cells.
+    /// Returns `None` if no rewrite is needed.
     fn match_position(&mut self, what: &Node, list: &Node, how: &[Node]) -> Option<Node> {
         let may_be_zero = match what {
             Node::NumberKind(number) => *number == 0.0,
@@ -198,8 +197,9 @@ impl Rewriter {
         if computed {
             return all;
         }
-        // The engine's search is fast, but mixed types mislead it. A hit is correct if it and the element
-        // below have the lookup value's type. "Not found" is correct if the first element does.
+        // The engine's search is fast but unreliable with mixed types. A match is correct if both the matched
+        // element and the one below it have the same type as the lookup value. A "not found" result is
+        // correct if the first element has that type.
         let found = self.fill("MATCH(_a,_b,1)", &parts);
         let parts = [what.clone(), list.clone(), found, all];
         let fits =

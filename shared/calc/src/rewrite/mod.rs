@@ -57,7 +57,7 @@ pub(super) use self::shape::name_of;
 /// Rewrites parsed formulas.
 pub(super) struct Rewriter {
     templates: Templates,
-    /// Parses formulas that the engine does not have yet.
+    /// Parses formulas that have not been loaded into the engine yet.
     parser: Parser<'static>,
     /// Shape of the variables in scope, such as LAMBDA parameters.
     variables: ValueShape,
@@ -71,7 +71,8 @@ pub(super) struct Rewriter {
     filtered: Vec<u32>,
     /// True if a formula needs hidden row information.
     pub(super) reads_hidden_rows: bool,
-    /// For each sheet, the height beyond which a range was mostly empty at load time.
+    /// For each sheet, the height above which a range is considered mostly empty, based on the contents at
+    /// load time.
     tall: Vec<i32>,
     /// True if a formula reads the used row counts.
     reads_used_rows: bool,
@@ -79,7 +80,7 @@ pub(super) struct Rewriter {
     names: HashMap<String, Option<Node>>,
 }
 
-/// The engine gets a formula wrong, and no equivalent is known.
+/// The engine would evaluate a formula incorrectly, and there is no known workaround.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Unsupported;
 
@@ -111,8 +112,8 @@ impl Rewriter {
         self.reads_used_rows
     }
 
-    /// Replaces a formula with an equivalent if the engine gets it wrong. Returns true if it may return
-    /// multiple values, regardless of what the engine assumes.
+    /// Replaces a formula with an equivalent if the engine would evaluate it incorrectly. Returns true if the
+    /// formula may return multiple values, regardless of how the engine classifies it.
     pub(super) fn rewrite(&mut self, formula: &mut Arc<Node>) -> bool {
         if is_plain(formula) {
             return false;
@@ -127,7 +128,7 @@ impl Rewriter {
         shape != ValueShape::One
     }
 
-    /// Same for a named function, given as text.
+    /// Rewrites the definition of a named function, given as text.
     pub(super) fn rewrite_function(&mut self, formula: &str, cell: &CellReferenceRC) -> String {
         let mut function = self.parser.parse(formula, cell);
         self.resolve_names(&mut function);
@@ -225,7 +226,8 @@ impl Rewriter {
         shape(node, self.variables)
     }
 
-    /// Rewrites using nodes that may be repeated. Expensive ones are bound to names.
+    /// Performs a rewrite that may use the given nodes more than once. Nodes that are expensive to evaluate
+    /// are bound to variables.
     fn with_bindings(
         &mut self,
         parts: &[Node],

@@ -12,8 +12,8 @@ use super::shape::ValueShape;
 use super::template::template_variable_shape;
 use super::{Rewriter, name_of};
 
-/// Maximum nodes that expansion can add to a formula. Names that each use the next twice would keep doubling
-/// it.
+/// Maximum number of nodes that name expansion can add to a formula. A chain of names that each reference the
+/// next one twice would otherwise grow exponentially.
 const PARTS_MAX: usize = 20_000;
 
 /// Maximum depth at which names are expanded. A name can be recursive.

@@ -171,11 +171,11 @@ impl Rewriter {
                 });
                 Ok(date?.unwrap_or(node))
             }
-            // Non-finite complex numbers become strings like "infNaNi".
+            // The engine formats non-finite complex numbers as strings like "infNaNi".
             (_, [_, ..]) if name.starts_with("IM") && !has_trait(name, FunctionTrait::Number) => {
                 Ok(self.fill("IF(ISNUMBER(SEARCH(\"n\",_a)),1/0,_a)", &[node]))
             }
-            // It would show the rewritten formula.
+            // This function would return the rewritten formula instead of the original.
             ("FORMULATEXT", _) => Err(Unsupported),
             ("INT", [number]) if kind(number) == StaticType::Short => Ok(node),
             ("SORT" | "SORTBY", _) => Ok(self.rewrite_sort(name, args).unwrap_or(node)),

@@ -41,7 +41,7 @@ impl ValueShape {
         }
     }
 
-    /// Returns the shape of a choice between two nodes.
+    /// Returns the shape of an expression that may evaluate to either of two nodes.
     fn or(self, other: ValueShape) -> ValueShape {
         if self == other { self } else { ValueShape::Unsure }
     }
@@ -92,7 +92,7 @@ fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -
         {
             of(body)
         }
-        // Templates only reduce to one value.
+        // Reductions in templates always produce a single value.
         ("REDUCE", [.., Node::LambdaDefKind { parameters, .. }])
             if parameters.first().is_some_and(|first| is_template_parameter(&format!("{first:?}"))) =>
         {
@@ -185,7 +185,8 @@ pub(super) fn is_cheap(node: &Node) -> bool {
     cost(node) <= 4
 }
 
-/// Returns how many values and cells evaluating a node reads. A function counts as many.
+/// Returns the number of values and cells that are read to evaluate a node. A function call is assigned a
+/// high cost.
 fn cost(node: &Node) -> usize {
     match node {
         Node::StringKind(_)

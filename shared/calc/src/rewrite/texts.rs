@@ -57,7 +57,7 @@ impl Rewriter {
             );
             return self.fill(&template, &parts);
         }
-        // An array is a single request. Its errors are restored at the end.
+        // An array is formatted in a single request. Its error values are restored afterward.
         let template = format!(
             "LET(_x,MAP(IFERROR({pair},\"{BETWEEN}\"),LAMBDA(_z,\"{END}\"&_z)),\
              _v,\"{QUESTION}\"&COLUMNS(_x)&\", \"&ARRAYTOTEXT(_x),_w,IFERROR({found},HYPERLINK(_v,FALSE)),\
@@ -68,7 +68,8 @@ impl Rewriter {
     }
 }
 
-/// Returns true if the engine's own `TEXT` is a good guess for a format: plain digits or a date.
+/// Returns true if the engine's built-in `TEXT` is likely to handle a format correctly, which is the case for
+/// plain digits and dates.
 fn is_plain(code: &str) -> bool {
     let digits = code.strip_prefix("#,##").unwrap_or(code).trim_end_matches('%').replacen("0.0", "00", 1);
     !digits.is_empty() && digits.chars().all(|c| c == '0')

@@ -21,13 +21,14 @@ pub(super) fn trim_threshold(sheet: &SheetInput) -> i32 {
     (2 * used + TALL_ROWS_MIN).min(LAST_ROW)
 }
 
-/// Returns a template that yields 1 for each value of `_a` that affects a function when repeated many times
-/// at the end of an array. `None` if the function is not known to ignore any.
+/// Returns a template that yields 1 for each value of `_a` that would affect the function's result if it were
+/// repeated many times at the end of an array. Returns `None` if the function is not known to ignore any
+/// values.
 fn significance_template(name: &str, args: &[Node]) -> Option<&'static str> {
     let is_off =
         |arg: &Node| matches!(arg, Node::NumberKind(0.0) | Node::BooleanKind(false) | Node::EmptyArgKind);
     Some(match (name, args) {
-        // These find the first match.
+        // These functions return the first match.
         ("MATCH", [_, _, sorted]) | ("VLOOKUP", [_, _, _, sorted]) if is_off(sorted) => "0",
         ("XMATCH", [_, _]) | ("XLOOKUP", [_, _, _] | [_, _, _, _]) => "0",
         ("MATCH" | "XMATCH" | "LOOKUP" | "VLOOKUP" | "XLOOKUP", _) => "IFERROR(LEN(_a)*0+1,0)",
@@ -69,7 +70,7 @@ impl Rewriter {
         };
         let has_criteria = has_trait(name, FunctionTrait::Criteria);
         let stays = if all == LAST_ROW {
-            // For these, the engine already skips empty cells in whole columns.
+            // For these functions, the engine already skips empty cells in whole columns.
             has_criteria || name == "SUM" && computed.is_empty()
         } else {
             // Other arrays may be as tall as the ranges, and cannot be trimmed.

@@ -1,5 +1,5 @@
-//! Copied cells, for pasting here or in other applications. Those get tab-separated display text, and HTML
-//! with the exact values, which LibreOffice reads.
+//! Copied cells, for pasting here or in other applications. Other applications receive the displayed text as
+//! tab-separated values, plus HTML with the exact values, which LibreOffice can read.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -53,8 +53,8 @@ impl ClipboardCells {
         self.cells.cut_range(sheet)
     }
 
-    /// Pastes the clipboard: the copied cells if the text matches, else any tables in the HTML, else the
-    /// text.
+    /// Pastes from the clipboard. Uses the copied cells if the clipboard text matches them. Otherwise, uses
+    /// any tables in the HTML, and falls back to the plain text.
     ///
     /// # Errors
     ///
@@ -168,8 +168,8 @@ fn for_each_cell(sheet: &Sheet, range: CellRange, mut cell: impl FnMut(bool, boo
     }
 }
 
-/// Returns the number format for HTML. From HTML, LibreOffice accepts only its built-in formats, and shows a
-/// date in any other format as a number.
+/// Returns the number format to use in HTML. When importing HTML, LibreOffice accepts only its built-in
+/// formats, and displays dates in any other format as numbers.
 fn libreoffice_format(code: &str) -> String {
     let format = NumberFormat::parse(code);
     let (is_dated, is_duration) = format.date_and_duration_flags();

@@ -1,6 +1,6 @@
 //! Exports sheets with computed values as CSV and JSON. Numbers have full precision, and dates use ISO 8601.
 
-use rustidocs_sheet::exchange::csv::TooSparse;
+use rustidocs_sheet::exchange::csv::SparseSheetError;
 use rustidocs_sheet::exchange::plain::NumberOrigin;
 use rustidocs_sheet::exchange::{csv, json};
 use rustidocs_sheet::{Cell, CellKey, Sheet, Workbook};
@@ -12,12 +12,17 @@ use crate::value::{CalcValue, Values};
 ///
 /// # Errors
 ///
-/// [`TooSparse`] if the cells are so far apart that the commas and newlines exceed their limit.
-pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String, TooSparse> {
+/// [`SparseSheetError`] if the cells are so far apart that the commas and newlines exceed their limit.
+pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String, SparseSheetError> {
     write_csv(sheet, values, separator, &mut { CSV_SEPARATOR_BYTES_MAX })
 }
 
-fn write_csv(sheet: &Sheet, values: &Values, separator: char, room: &mut usize) -> Result<String, TooSparse> {
+fn write_csv(
+    sheet: &Sheet,
+    values: &Values,
+    separator: char,
+    room: &mut usize,
+) -> Result<String, SparseSheetError> {
     let value = |key: CellKey| {
         let origin = if let Some(Cell::Number(_)) = sheet.cell(key) {
             NumberOrigin::Given

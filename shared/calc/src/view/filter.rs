@@ -1,4 +1,4 @@
-//! Computes the rows a filter excludes and the values it offers.
+//! Computes the rows that a filter excludes and the values listed in its menu.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
@@ -16,7 +16,7 @@ use super::region::Region;
 use super::sort::ValueOrder;
 use crate::value::{CalcValue, Values};
 
-/// Maximum individual cell lookups to find a table's last row.
+/// Maximum number of individual cell lookups when searching for a table's last row.
 const LOOKED_UP_MAX: usize = 200_000;
 
 /// A user's change to a filter.
@@ -32,12 +32,12 @@ pub enum FilterChange {
     ShowAll,
 }
 
-/// A new filter, or none.
+/// A replacement filter, or the removal of the filter.
 #[derive(Debug, Clone, PartialEq)]
 pub enum FilterUpdate {
-    /// For one user.
+    /// A personal filter, which applies only to one user.
     Own(Option<Arc<PersonalFilter>>),
-    /// For everyone. Clears the user's personal filter.
+    /// A shared filter, which applies to all users. Clears the user's personal filter.
     Shared(SheetAction),
 }
 
@@ -57,7 +57,7 @@ pub struct Choice {
     pub value: String,
     /// The displayed text.
     pub text: String,
-    /// True if the filter shows its rows.
+    /// True if rows with this value pass the filter.
     pub chosen: bool,
 }
 
@@ -143,8 +143,8 @@ impl Values {
     /// Returns the rows that do not meet the conditions, sorted.
     fn excluded_rows(&self, sheet: &Sheet, filter: &Filter) -> Vec<DimensionKey> {
         let Some((_, cols)) = filter.bounds(sheet) else { return Vec::new() };
-        // A condition outside the table has no button. This happens if its column was deleted or two users
-        // created filters concurrently.
+        // A condition on a column outside the table has no filter button. This happens if the column was
+        // deleted or two users created filters concurrently.
         let is_inside = |col: DimensionKey| sheet.cols().position(col).is_some_and(|at| cols.contains(&at));
         let conditions = filter.conditions.iter().filter(|(col, _)| is_inside(**col));
         let conditions: Vec<(DimensionKey, Predicate<'_>)> =
@@ -246,7 +246,7 @@ fn round_to_display(number: f64) -> f64 {
     format::format_computed(number).parse().unwrap_or(number)
 }
 
-/// Parses a condition's number or date like cell input.
+/// Parses the number or date in a condition, using the same rules as for cell input.
 pub fn parse_limit(text: &str, context: &InputContext) -> Option<f64> {
     if let CellInput::Number(number, _) = CellInput::parse(text, context) { Some(number) } else { None }
 }

@@ -68,7 +68,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(rustidocs_runtime::testing::cases(24, 2_000)))]
 
         #[test]
-        fn changes_transform_old_content_into_new(
+        fn applying_changes_reproduces_new_content(
             steps in proptest::collection::vec((0..12usize, 0..4usize, 0..3usize), 1..16),
         ) {
             let (mut document, mut evaluator) = (SheetDocument::new(7).unwrap(), EvaluatorClient::spawn(|| {}).unwrap());

@@ -10,7 +10,7 @@
 //! - [`summary`]: selection totals. [`search`]: finds cells by displayed text.
 //! - [`validation`]: dropdown lists.
 //! - `fit`: column autofit. [`region`]: the table around a cell.
-//! - [`sort`]: sorts its rows. [`filter`]: filters its rows.
+//! - [`sort`]: sorts a table's rows. [`filter`]: filters a table's rows.
 
 pub mod chart;
 pub mod clipboard;

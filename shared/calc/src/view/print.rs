@@ -17,7 +17,7 @@ const POINTS: f64 = 15.0 / 26.0;
 /// By default, a sheet is scaled to the page width unless the scale would drop below this.
 const SHRINK_MAX: f64 = 0.6;
 
-/// Maximum rows or columns to measure. More would not fit on the pages.
+/// Maximum number of rows or columns to measure. Any more would exceed the page limit.
 const LINES_MAX: usize = 100 * PRINTED_PAGES_MAX;
 
 /// One page.
@@ -49,7 +49,7 @@ impl PrintedPage {
 #[derive(Clone, Copy)]
 struct Line {
     at: usize,
-    /// Its offset from the first printed one, and its size, in pixels.
+    /// The offset from the first printed row or column, and the size, in pixels.
     start: f64,
     size: f64,
 }
@@ -117,7 +117,8 @@ impl Values {
         if bytes > PRINTED_PICTURES_BYTES_MAX { Err(EditError::TooLarge) } else { Ok(pages) }
     }
 
-    /// Returns the range to print: `Print_Area` if defined, or everything up to the last content and chart.
+    /// Returns the range to print: `Print_Area` if it is defined, or otherwise a range that covers all
+    /// content and charts.
     fn print_area(&self, workbook: &Workbook, sheet: &Sheet) -> CellRange {
         let used = self.used_extent(sheet);
         let mut last = Position { row: used.row.saturating_sub(1), col: used.col.saturating_sub(1) };

@@ -8,13 +8,13 @@ use rustidocs_sheet::{CellRange, Position, Selection, Sheet};
 
 use crate::value::{CalcValue, Values};
 
-/// Maximum rows scanned to detect a header.
+/// Maximum number of rows scanned to detect a header.
 const ROWS_READ_MAX: usize = 100;
 
 /// A table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Region {
-    /// Its cells.
+    /// The table's cell range.
     pub range: CellRange,
     /// True if its first row holds column names.
     pub header: bool,
@@ -32,9 +32,10 @@ impl Region {
 type FilledPositions = HashMap<usize, Vec<usize>, FixedState>;
 
 impl Values {
-    /// Returns the table around the selection. If several rows are selected, but not whole columns, it is
-    /// limited to those rows. Frozen rows above it are excluded, except the last, which is its header. A
-    /// filter's header always counts as a header. Returns `None` if all cells are empty.
+    /// Returns the table around the selection. If several rows are selected, but not whole columns, the table
+    /// is limited to those rows. Frozen rows above the table are excluded, except for the last one, which
+    /// becomes the header. A filter's header row is always treated as a header. Returns `None` if all cells
+    /// are empty.
     pub fn region(&self, sheet: &Sheet, selection: &Selection) -> Option<Region> {
         let (mut by_row, mut by_col) = (FilledPositions::default(), FilledPositions::default());
         for (row, col) in self.filled_cells(sheet).filter_map(|key| sheet.position(key)) {

@@ -35,7 +35,7 @@ pub struct RenderedCell {
     pub vertical: VerticalAlign,
     /// True if long text wraps. Text with line breaks always does.
     pub wrap: bool,
-    /// The cell's borders. A merged cell has those of its whole range.
+    /// The cell's borders. For a merged cell, these are the borders of the whole range.
     pub borders: Borders,
     /// Font size relative to the default. `None` for 1.
     pub scale: Option<f64>,
@@ -52,11 +52,11 @@ pub struct RenderedCell {
 /// A data bar showing a number's magnitude.
 #[derive(Debug, Clone, PartialEq, Serialize, TS)]
 pub struct DataBar {
-    /// Its left end, as a fraction of the cell width.
+    /// The left end of the bar, as a fraction of the cell width.
     pub from: f64,
-    /// Its right end.
+    /// The right end of the bar.
     pub to: f64,
-    /// Its color, `#rrggbb`.
+    /// The bar color, as `#rrggbb`.
     pub color: String,
 }
 
@@ -152,7 +152,7 @@ pub(super) fn link(sheet: &Sheet, key: CellKey) -> Option<String> {
     target.filter(|target| is_link(target)).map(str::to_owned)
 }
 
-/// Returns a font plus a generic fallback, since few computers have a file's fonts.
+/// Returns a font followed by a generic fallback, since the fonts used in a file are often not installed.
 pub(super) fn font_stack(family: &str) -> String {
     let is = |words: &str| words.split(' ').any(|word| family.contains(word));
     let kind = if is("Courier Consolas Mono") {

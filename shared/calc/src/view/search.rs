@@ -17,12 +17,12 @@ pub struct Matches {
     hidden: usize,
 }
 
-/// One of several matches.
+/// A single search result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Match {
     /// Sheet index.
     pub sheet: usize,
-    /// Its cell.
+    /// The position of the matching cell.
     pub at: Position,
     /// One-based match number.
     pub number: usize,

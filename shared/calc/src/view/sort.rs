@@ -99,7 +99,7 @@ mod tests {
         cells.split(' ').map(text).collect::<Vec<_>>().join(" ")
     }
 
-    /// Ana's and Ben's copies of a sheet with these rows.
+    /// Creates two replicas of a sheet with these rows, one for Ana and one for Ben.
     fn two_replicas(rows: &[&str]) -> [SheetDocument; 2] {
         let mut ana = SheetDocument::new(1).unwrap();
         ana.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), &rows.join("\n")).unwrap();
@@ -207,7 +207,7 @@ mod tests {
         for (cell, formula) in [("B1", "=A1"), ("B2", "=SUM(A1:A3)")] {
             document.type_into(FIRST_SHEET, at(cell), formula).unwrap();
         }
-        // Within the range, then out of it.
+        // Move the row within the range, and then out of it.
         document.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 2).unwrap();
         assert_eq!(input_text(&document, "A1 A2 A3 B1 B2"), "2 1 3 =SUM(A1:A3) =A2");
         document.move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 5).unwrap();

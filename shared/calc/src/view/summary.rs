@@ -4,15 +4,15 @@ use rustidocs_sheet::{Cell, CellKey, CellRange, Sheet};
 
 use crate::value::{CalcValue, Values};
 
-/// Maximum cells to sum. More would cause a noticeable delay.
+/// Maximum number of cells to sum. Summing more would cause a noticeable delay.
 pub const SUMMED_CELLS_MAX: usize = 200_000;
 
 /// Summary of one or more numeric cells.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Summary {
-    /// Their sum.
+    /// The sum of the values.
     pub sum: f64,
-    /// Their count.
+    /// The number of numeric cells.
     pub count: usize,
 }
 
@@ -64,7 +64,8 @@ impl Values {
     }
 }
 
-/// Sums numbers, snapping cancellation residue to 0 as formulas do: 0.1+0.2-0.3 is 5.55E-17 in binary.
+/// Sums numbers, rounding cancellation errors to 0 as formulas do. For example, 0.1+0.2-0.3 is 5.55E-17 in
+/// binary floating point.
 fn sum(numbers: &[f64]) -> f64 {
     let sum: f64 = numbers.iter().sum();
     let largest = numbers.iter().fold(0.0, |largest: f64, number| largest.max(number.abs()));

@@ -1,5 +1,5 @@
-//! Text measurement and fitting. An SVG file cannot know which font will render it, so widths are estimates
-//! for a wide one.
+//! Text measurement and fitting. The font used to render an SVG file is not known in advance, so width
+//! estimates assume a wide font.
 
 /// Returns the text width in pixels at this font size.
 pub(super) fn width(text: &str, size: f64) -> f64 {

@@ -10,13 +10,13 @@ use rustidocs_sheet::{Cell, CellInput, CellKey, Position, Workbook, formula};
 
 use crate::value::{CalcValue, Values};
 
-/// Maximum source cells for a list. Beyond that, any input is accepted.
+/// Maximum number of source cells for a dropdown list. If there are more, any input is accepted.
 const READ_CELLS_MAX: usize = 20_000;
 
 /// A cell's dropdown list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DropdownList {
-    /// Its items, deduplicated.
+    /// The list items, without duplicates.
     pub words: Vec<DropdownItem>,
     /// True if other input is rejected.
     pub strict: bool,
@@ -29,7 +29,7 @@ pub struct DropdownList {
 pub struct DropdownItem {
     /// The displayed text.
     pub shown: String,
-    /// The input that produces the same content.
+    /// The text that a user would type to enter this value.
     pub typed: String,
 }
 
@@ -55,7 +55,7 @@ impl Values {
     /// Validates cell input. Formulas and empty input are always valid.
     pub fn validate(&self, workbook: &Workbook, sheet: &str, at: Position, typed: &str) -> ValidationResult {
         let read = |text: &str| match CellInput::parse(text, workbook.input_context()) {
-            // 1,200.00 is 1200.
+            // Compare numerically, so that 1,200.00 matches 1200.
             CellInput::Number(number, _) => CellInput::Number(number, None),
             other => other,
         };

@@ -8,8 +8,8 @@ use crate::users::AccessRole;
 
 /// A document in the list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ListedDocument {
-    /// Its metadata.
+pub struct DocumentSummary {
+    /// The document's metadata.
     #[serde(flatten)]
     pub meta: Meta,
     /// The user's role in the document.
@@ -35,6 +35,6 @@ pub enum DocumentListView {
     Starred,
     /// Documents shared directly with the user by other members.
     Shared,
-    /// Documents with an open comment thread awaiting the user.
+    /// Documents with an open comment thread that needs the user's attention.
     Comments,
 }

@@ -47,8 +47,8 @@ pub struct Meta {
     pub damaged: bool,
 }
 
-/// A hash with only this field marks a deleted document, just like a `deleted` field, which an out-of-memory
-/// server cannot add.
+/// A hash that contains only this field marks a deleted document. This is an alternative to the `deleted`
+/// field, which cannot be added when the server is out of memory.
 pub const LAST_FIELD: &str = "schema";
 
 /// Result of reading the hash.

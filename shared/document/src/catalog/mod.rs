@@ -10,7 +10,7 @@ pub mod meta;
 pub mod search;
 pub mod sharing;
 
-pub use listed::{DocumentListView, ListedDocument};
+pub use listed::{DocumentListView, DocumentSummary};
 pub use meta::{Meta, MetaLookup, SCHEMA};
 pub use search::Search;
 pub use sharing::Sharing;

@@ -25,7 +25,7 @@ impl Search {
         self.is_empty() || self.matches_normalized(&normalize(title))
     }
 
-    /// Same, for a title already passed through [`normalize`].
+    /// Returns true if this title matches. The title must already have been passed through [`normalize`].
     pub fn matches_normalized(&self, title: &str) -> bool {
         self.0.split_whitespace().all(|word| title.contains(word))
     }

@@ -12,7 +12,7 @@ use super::pending::PendingUpdates;
 use super::structure::{RecordOutcome, RollbackState, Structure};
 use crate::update::weight::BLOCK_BYTES;
 use crate::update::wrap::{unwrap, wrap};
-use crate::update::{BadUpdate, MisplacedEditPolicy, PendingPolicy, Update, UpdateLimits};
+use crate::update::{MisplacedEditPolicy, PendingPolicy, Update, UpdateLimits, UpdateValidationError};
 use crate::{DocumentKind, DocumentOptions};
 
 /// A document that accepts updates from any client.
@@ -32,8 +32,8 @@ pub struct Document {
     /// True if there was a local edit since the last applied update. Pending updates may depend on it. They
     /// are applied before the next update, in the same order as on other clients.
     edited: bool,
-    /// Cached hash of all deletions, cleared when they may change. Finding them is linear in the document
-    /// size, and a client that appends rows adds none.
+    /// Cached hash of all deletions, invalidated whenever they may have changed. Collecting the deletions
+    /// takes time linear in the document size, and a client that only appends rows does not add any.
     deletions: OnceLock<u64>,
 }
 
@@ -42,11 +42,12 @@ pub struct Document {
 pub enum ApplyOutcome {
     /// The update was applied, along with any pending ones that it unblocked.
     New,
-    /// It inserted nothing new. It may still have deleted something.
+    /// The update contained no new insertions, although it may have contained new deletions.
     Known,
-    /// The update was applied, but some of its edits have no valid position and count as deleted. Contains
-    /// the same update with those edits deleted. No honest client sends such an update. Clients without this
-    /// guard would diverge on the original, so relay only these bytes.
+    /// The update was applied, but some of its edits have no valid position and are treated as deleted.
+    /// Contains a sanitized update with those edits deleted. This never happens with a well-behaved client.
+    /// Clients without this guard would diverge if they applied the original, so relay only the sanitized
+    /// update.
     Cleaned(Vec<u8>),
     /// The update is pending because it depends on an unknown edit. Read the log from the last known
     /// position.
@@ -76,18 +77,18 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
-    /// snapshot is incomplete or the merge engine fails.
+    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. It is
+    /// [`UpdateValidationError::Engine`] if the snapshot is incomplete or the merge engine fails.
     pub fn load(
         options: impl Into<DocumentOptions>,
         client: ClientId,
         snapshot: &[u8],
-    ) -> Result<Document, BadUpdate> {
+    ) -> Result<Document, UpdateValidationError> {
         let mut document = Document::new(options, client);
         let applied = document.apply_within(snapshot, UpdateLimits::DOCUMENT)?;
         document.impersonated = false;
         match applied {
-            ApplyOutcome::Waits => Err(BadUpdate::Engine),
+            ApplyOutcome::Waits => Err(UpdateValidationError::Engine),
             ApplyOutcome::New | ApplyOutcome::Cleaned(_) | ApplyOutcome::Known => Ok(document),
         }
     }
@@ -106,28 +107,29 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate`] if the update is malformed, exceeds a limit, or would overflow the pending queue. The
-    /// document is then unchanged, unless it [is broken](Document::is_broken).
-    pub fn apply(&mut self, update: &[u8]) -> Result<ApplyOutcome, BadUpdate> {
+    /// [`UpdateValidationError`] if the update is malformed, exceeds a limit, or would overflow the pending
+    /// queue. The document is then unchanged, unless it [is broken](Document::is_broken).
+    pub fn apply(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
         self.apply_within(update, UpdateLimits::MESSAGE)
     }
 
     /// Applies an update that is not published yet.
     ///
-    /// An edit with no valid position is rejected ([`BadUpdate::Misplaced`]) instead of being treated as
-    /// deleted. Doing this for published updates would make peers diverge: one that loaded a snapshot knows
-    /// less about deletions than one that saw all updates, and could decide differently.
+    /// An edit with no valid position is rejected ([`UpdateValidationError::Misplaced`]) instead of being
+    /// treated as deleted. Doing this for published updates would make peers diverge: a peer that loaded a
+    /// snapshot has less information about deleted content than a peer that received every update, so the two
+    /// could reach different results.
     ///
-    /// The same applies to new data outside a spreadsheet's maps ([`BadUpdate::OutsideSheets`]).
+    /// The same applies to new data outside a spreadsheet's maps ([`UpdateValidationError::OutsideSheets`]).
     ///
     /// A [pending](ApplyOutcome::Waits) update is discarded and must not be published, because it cannot be
     /// validated yet. Its author must resend it.
     ///
     /// # Errors
     ///
-    /// [`BadUpdate::Misplaced`] and [`BadUpdate::OutsideSheets`] as described above. Also fails if the update
-    /// is malformed or exceeds a limit, or if the document is broken.
-    pub fn accept(&mut self, update: &[u8]) -> Result<ApplyOutcome, BadUpdate> {
+    /// [`UpdateValidationError::Misplaced`] and [`UpdateValidationError::OutsideSheets`] as described above.
+    /// Also fails if the update is malformed or exceeds a limit, or if the document is broken.
+    pub fn accept(&mut self, update: &[u8]) -> Result<ApplyOutcome, UpdateValidationError> {
         self.apply_within(update, UpdateLimits::UNPUBLISHED)
     }
 
@@ -138,7 +140,10 @@ impl Document {
     /// # Errors
     ///
     /// Same as [`Document::apply`].
-    pub fn apply_with_delta(&mut self, update: &[u8]) -> Result<(ApplyOutcome, Option<Vec<u8>>), BadUpdate> {
+    pub fn apply_with_delta(
+        &mut self,
+        update: &[u8],
+    ) -> Result<(ApplyOutcome, Option<Vec<u8>>), UpdateValidationError> {
         self.apply_with_delta_within(update, UpdateLimits::MESSAGE)
     }
 
@@ -147,7 +152,10 @@ impl Document {
     /// # Errors
     ///
     /// Same as [`Document::accept`].
-    pub fn accept_with_delta(&mut self, update: &[u8]) -> Result<(ApplyOutcome, Option<Vec<u8>>), BadUpdate> {
+    pub fn accept_with_delta(
+        &mut self,
+        update: &[u8],
+    ) -> Result<(ApplyOutcome, Option<Vec<u8>>), UpdateValidationError> {
         self.apply_with_delta_within(update, UpdateLimits::UNPUBLISHED)
     }
 
@@ -156,7 +164,7 @@ impl Document {
     /// # Errors
     ///
     /// Same as [`Document::apply`], but with whole-document limits.
-    pub fn merge_snapshot(&mut self, snapshot: &[u8]) -> Result<Option<Vec<u8>>, BadUpdate> {
+    pub fn merge_snapshot(&mut self, snapshot: &[u8]) -> Result<Option<Vec<u8>>, UpdateValidationError> {
         Ok(self.apply_with_delta_within(snapshot, UpdateLimits::DOCUMENT)?.1)
     }
 
@@ -164,17 +172,19 @@ impl Document {
         &mut self,
         update: &[u8],
         bounds: UpdateLimits,
-    ) -> Result<(ApplyOutcome, Option<Vec<u8>>), BadUpdate> {
+    ) -> Result<(ApplyOutcome, Option<Vec<u8>>), UpdateValidationError> {
         let (decoded, applied) = self.admit_one(update, bounds);
         if decoded.is_empty() {
             return Ok((applied?, None));
         }
         let news = engine::apply_with_diff(&self.doc, decoded).map_err(|EnginePanic| {
             self.broken = true;
-            BadUpdate::Engine
+            UpdateValidationError::Engine
         })?;
-        let news =
-            news.map(|news| self.unwrap_update(news)).transpose().map_err(|EnginePanic| BadUpdate::Engine)?;
+        let news = news
+            .map(|news| self.unwrap_update(news))
+            .transpose()
+            .map_err(|EnginePanic| UpdateValidationError::Engine)?;
         Ok((applied?, news))
     }
 
@@ -184,7 +194,7 @@ impl Document {
     /// # Errors
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
-    pub fn apply_all(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, BadUpdate>> {
+    pub fn apply_all(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
         self.apply_all_within(updates, UpdateLimits::MESSAGE)
     }
 
@@ -194,7 +204,7 @@ impl Document {
     /// # Errors
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
-    pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, BadUpdate>> {
+    pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
         self.apply_all_within(
             updates,
             UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE },
@@ -205,7 +215,7 @@ impl Document {
         &mut self,
         updates: &[&[u8]],
         bounds: UpdateLimits,
-    ) -> Vec<Result<ApplyOutcome, BadUpdate>> {
+    ) -> Vec<Result<ApplyOutcome, UpdateValidationError>> {
         let mut decoded = Vec::new();
         self.admit_after_edits(&mut decoded);
         let results: Vec<_> = updates
@@ -245,7 +255,7 @@ impl Document {
         self.structure.clock(client)
     }
 
-    /// Returns the update that a peer with the state vector `known` lacks.
+    /// Returns an update with the edits that are missing from the state vector `known`.
     ///
     /// # Errors
     ///
@@ -279,8 +289,8 @@ impl Document {
         self.pending.iter()
     }
 
-    /// Returns the number of blocks so far that may be in [other roots](crate::other_roots). If it is
-    /// unchanged, they have not grown.
+    /// Returns the number of blocks recorded so far that may belong to [other roots](crate::other_roots). If
+    /// this count is unchanged, those roots have not grown.
     pub fn extra_blocks(&self) -> usize {
         self.structure.extra_blocks
     }
@@ -291,8 +301,8 @@ impl Document {
         self.structure.other_block_count()
     }
 
-    /// Returns the document's minimum [weight](crate::update::Weight) in bytes. The guard retains deleted
-    /// types and their lists until the document is reloaded, even though snapshots omit them.
+    /// Returns a lower bound on the document's [`Weight`](crate::update::Weight) in bytes. The guard retains
+    /// deleted types and their lists until the document is reloaded, even though snapshots omit them.
     pub fn min_weight(&self) -> usize {
         self.structure.record_count() * BLOCK_BYTES / 2
     }
@@ -332,7 +342,7 @@ impl Document {
     /// # Errors
     ///
     /// Same as [`Document::apply`].
-    pub fn apply_local(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
+    pub fn apply_local(&mut self, update: &[u8]) -> Result<(), UpdateValidationError> {
         let mut decoded = Vec::new();
         self.admit(update, &mut { UpdateLimits::MESSAGE }, &mut decoded)?;
         self.edited = true;
@@ -341,12 +351,12 @@ impl Document {
 
     /// Applies a local edit encoded with the id of [`Document::client`]. It is validated as in
     /// [`Document::accept`], so an edit that exceeds a limit is safely rejected.
-    pub(crate) fn accept_local(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
+    pub(crate) fn accept_local(&mut self, update: &[u8]) -> Result<(), UpdateValidationError> {
         let (mut decoded, impersonated) = (Vec::new(), self.impersonated);
         let applied = self.admit(update, &mut { UpdateLimits::UNPUBLISHED }, &mut decoded);
         self.impersonated = impersonated;
         if applied? != ApplyOutcome::New {
-            return Err(BadUpdate::Misplaced);
+            return Err(UpdateValidationError::Misplaced);
         }
         self.edited = true;
         self.merge(decoded)
@@ -407,19 +417,23 @@ impl Document {
         &self.doc
     }
 
-    fn apply_within(&mut self, update: &[u8], bounds: UpdateLimits) -> Result<ApplyOutcome, BadUpdate> {
+    fn apply_within(
+        &mut self,
+        update: &[u8],
+        bounds: UpdateLimits,
+    ) -> Result<ApplyOutcome, UpdateValidationError> {
         let (decoded, applied) = self.admit_one(update, bounds);
         self.merge(decoded)?;
         applied
     }
 
-    /// Validates and records an update and any that it unblocks. Returns the updates to merge and this one's
-    /// result.
+    /// Validates and records an update, along with any pending updates that it unblocks. Returns the updates
+    /// to merge and the outcome of the given update.
     fn admit_one(
         &mut self,
         update: &[u8],
         mut bounds: UpdateLimits,
-    ) -> (Vec<yrs::Update>, Result<ApplyOutcome, BadUpdate>) {
+    ) -> (Vec<yrs::Update>, Result<ApplyOutcome, UpdateValidationError>) {
         let mut decoded = Vec::new();
         self.admit_after_edits(&mut decoded);
         let applied = self.admit(update, &mut bounds, &mut decoded);
@@ -428,7 +442,11 @@ impl Document {
     }
 
     /// Applies pending updates if an update with this result may have unblocked them.
-    fn admit_after(&mut self, applied: &Result<ApplyOutcome, BadUpdate>, decoded: &mut Vec<yrs::Update>) {
+    fn admit_after(
+        &mut self,
+        applied: &Result<ApplyOutcome, UpdateValidationError>,
+        decoded: &mut Vec<yrs::Update>,
+    ) {
         if matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_))) {
             self.admit_pending(decoded);
         }
@@ -446,8 +464,8 @@ impl Document {
         update: &[u8],
         bounds: &mut UpdateLimits,
         decoded: &mut Vec<yrs::Update>,
-    ) -> Result<ApplyOutcome, BadUpdate> {
-        self.ensure_usable().map_err(|_| BadUpdate::Engine)?;
+    ) -> Result<ApplyOutcome, UpdateValidationError> {
+        self.ensure_usable().map_err(|_| UpdateValidationError::Engine)?;
         let walked = Update::parse(update, *bounds)?;
         let mut before = RollbackState::default();
         let own = self.structure.clock(self.client);
@@ -460,7 +478,7 @@ impl Document {
                     PendingPolicy::Keep => self.pending.push(id, update),
                     PendingPolicy::KeepAll => self.pending.force_push(id, update),
                 };
-                return if has_room { Ok(ApplyOutcome::Waits) } else { Err(BadUpdate::NoRoom) };
+                return if has_room { Ok(ApplyOutcome::Waits) } else { Err(UpdateValidationError::NoRoom) };
             }
             fit => fit,
         };
@@ -470,7 +488,11 @@ impl Document {
         if (before.is_strange || before.is_outside_sheets) && bounds.misplaced == MisplacedEditPolicy::Refuse
         {
             self.structure.remove(&mut before);
-            return Err(if before.is_strange { BadUpdate::Misplaced } else { BadUpdate::OutsideSheets });
+            return Err(if before.is_strange {
+                UpdateValidationError::Misplaced
+            } else {
+                UpdateValidationError::OutsideSheets
+            });
         }
         let cleaned = (!before.forgotten.is_empty()).then(|| walked.without(update, &before.forgotten));
         let wrapped = match &cleaned {
@@ -492,13 +514,13 @@ impl Document {
             }
             Ok(None) | Err(EnginePanic) => {
                 self.structure.remove(&mut before);
-                Err(BadUpdate::Engine)
+                Err(UpdateValidationError::Engine)
             }
         }
     }
 
-    /// Applies pending updates that are now unblocked. Invalid ones are dropped, as if they had just arrived.
-    /// Together they share one message's comparison limit.
+    /// Applies pending updates that are no longer blocked. Invalid updates are dropped, just as they would be
+    /// on arrival. All of these updates share the comparison limit of a single message.
     fn admit_pending(&mut self, decoded: &mut Vec<yrs::Update>) {
         // The update was already queued, so there is always room for it.
         let mut bounds = UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE };
@@ -511,13 +533,13 @@ impl Document {
         }
     }
 
-    fn merge(&mut self, decoded: Vec<yrs::Update>) -> Result<(), BadUpdate> {
+    fn merge(&mut self, decoded: Vec<yrs::Update>) -> Result<(), UpdateValidationError> {
         if decoded.is_empty() {
             return Ok(());
         }
         engine::apply(&self.doc, decoded).map_err(|EnginePanic| {
             self.broken = true;
-            BadUpdate::Engine
+            UpdateValidationError::Engine
         })
     }
 

@@ -1,5 +1,6 @@
-//! Tests with honest, unguarded clients, each with its own replica. In any delivery order, none of their
-//! updates is rejected, altered or left pending forever, and the guarded document converges with theirs.
+//! Tests with well-behaved clients that each have their own replica and do not use the guard. Regardless of
+//! delivery order, none of their updates is rejected, altered or left pending forever, and the guarded
+//! document converges with their replicas.
 
 use std::sync::Arc;
 
@@ -221,7 +222,7 @@ proptest! {
     }
 }
 
-/// The worst case for honest users: two of them repeatedly insert at the head of a list without seeing each
+/// The worst case in legitimate use: two users repeatedly insert at the head of a list without receiving each
 /// other's edits.
 #[test]
 fn merges_a_thousand_offline_inserts_at_the_same_position() {

@@ -9,14 +9,15 @@ use super::structure::{RollbackState, Structure};
 use crate::DocumentKind;
 use crate::update::content::ItemContent;
 use crate::update::parser::{BlockKind, DeleteRange, Id, Parent, Update, UpdateBlock};
-use crate::update::{BadUpdate, UpdateLimits};
+use crate::update::{UpdateLimits, UpdateValidationError};
 
 /// All lists in a document.
 #[derive(Debug)]
 pub(crate) struct Lists<'a> {
     update: Update<'a>,
     structure: Structure,
-    /// List names: a type plus one of its keys, or `None` for its children.
+    /// List identifiers. Each consists of a shared type and either one of its keys or `None` for its
+    /// children.
     named: BTreeSet<(Parent<'a>, Option<&'a str>)>,
 }
 
@@ -29,7 +30,7 @@ pub(crate) struct Items<'l, 'a> {
 
 impl<'a> Lists<'a> {
     /// Parses a complete document.
-    pub(crate) fn read(kind: DocumentKind, bytes: &'a [u8]) -> Result<Lists<'a>, BadUpdate> {
+    pub(crate) fn read(kind: DocumentKind, bytes: &'a [u8]) -> Result<Lists<'a>, UpdateValidationError> {
         let update = Update::parse(bytes, UpdateLimits::DOCUMENT)?;
         let mut structure = Structure::new(kind);
         structure.record(&update, &mut { usize::MAX }, &mut RollbackState::default())?;

@@ -1,8 +1,9 @@
 //! Validates updates before they reach the merge engine.
 //!
-//! The merge engine only sees updates that an honest client could have sent: complete, in order, depending on
-//! known edits and referring to existing positions. An update that depends on an unknown edit is buffered
-//! here as bytes, up to a limit. yrs's own pending queue and its clock gaps are never used.
+//! The merge engine only receives updates that a well-behaved client could have sent: they are complete and
+//! in order, depend only on known edits, and refer to existing positions. An update that depends on an
+//! unknown edit is buffered here as bytes, up to a limit. yrs's own pending queue and its clock gaps are
+//! never used.
 //!
 //! # Layout
 //!

@@ -93,7 +93,7 @@ fn apply_read_and_drop(kind: DocumentKind, update: &[u8]) {
 }
 
 #[test]
-fn deepest_document_fits_in_half_a_thread_stack() {
+fn max_nesting_uses_at_most_half_the_stack() {
     let all = [ARRAY, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT];
     let of_one_kind = all.iter().map(std::slice::from_ref);
     for kinds in of_one_kind.chain([&all[..]]) {

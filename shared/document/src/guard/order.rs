@@ -9,10 +9,10 @@
 //! - R was not inserted after an edit between L and R: R's left neighbor is L or precedes L.
 //! - L was not inserted before an edit between L and R: L's right neighbor is R or follows R.
 //!
-//! Every honest edit meets them, because nothing was between L and R in its author's list and edits are never
-//! reordered. The evidence that they suffice for convergence in any arrival order is a random search, not a
-//! proof: none of 3.6 million random sets of 4 to 12 edits by 2 to 8 clients diverged. With only the first
-//! condition, one set in 150 did.
+//! Every legitimate edit meets these conditions, because there was nothing between L and R in its author's
+//! list and edits are never reordered. The conditions have not been proven sufficient for convergence in any
+//! arrival order, but randomized testing supports this: none of 3.6 million random sets of 4 to 12 edits by 2
+//! to 8 clients diverged. With only the first condition, one set in 150 diverged.
 //!
 //! Edits are stored in spans of consecutive, adjacent edits by one client. A list's spans are linked and
 //! carry increasing labels, so two positions can be compared in constant time (Dietz and Sleator, "Two
@@ -28,9 +28,9 @@ use crate::update::parser::Id;
 /// The reason an edit is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OrderRejection {
-    /// Its neighbors were never adjacent on any client.
+    /// The edit's neighbors were never adjacent on any client.
     Misplaced,
-    /// The edits between its neighbors exceed the remaining comparison budget.
+    /// The number of edits between the edit's neighbors exceeds the remaining comparison budget.
     Crowded,
 }
 
@@ -53,7 +53,8 @@ struct CompactId {
 /// Sentinel neighbor for the start or end of a list.
 const EDGE: CompactId = CompactId { author: u32::MAX, clock: 0 };
 
-/// Consecutive, adjacent edits by one author. Each but the first was inserted after the previous one.
+/// Consecutive, adjacent edits by one author. Each edit after the first was inserted directly after the
+/// previous one.
 #[derive(Debug, Clone, Copy)]
 struct Span {
     first: CompactId,
@@ -98,7 +99,7 @@ pub(super) struct OrderEntry {
     pub(super) origin: Option<Id>,
     /// Right neighbor of the edits.
     pub(super) right_origin: Option<Id>,
-    /// Hash of the list that contains them.
+    /// Hash of the list that contains the edits.
     pub(super) list: u64,
 }
 
@@ -259,8 +260,8 @@ impl Order {
                     break;
                 }
             } else {
-                // Either it was inserted after a span we already passed, or nothing else belongs between the
-                // neighbors.
+                // Either this span was inserted after a span that we have already scanned, or nothing else
+                // belongs between the neighbors.
                 let Some(origin) = self.locate(span.origin) else { break };
                 if !self.is_after(origin.span, new.previous) {
                     break;

@@ -1,8 +1,9 @@
 //! Updates that depend on unknown edits. They are buffered as bytes and no part of them is applied, not even
 //! deletions, so an edit is never deleted before it arrives.
 //!
-//! This is rare with honest clients, because the channel and the log preserve edit order. If a burst does
-//! arrive out of order, each update costs one lookup of its missing edit, not a scan of all pending updates.
+//! This is rare with well-behaved clients, because the channel and the log preserve edit order. If a burst
+//! does arrive out of order, each update requires only one lookup of its missing edit rather than a scan of
+//! all pending updates.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

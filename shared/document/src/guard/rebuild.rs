@@ -4,31 +4,31 @@ use shared::protocol::state_vector::ClientId;
 
 use super::document::Document;
 use crate::DocumentOptions;
-use crate::update::BadUpdate;
+use crate::update::UpdateValidationError;
 
 /// Result of [`rebuild`].
 #[derive(Debug)]
 pub struct RebuildOutcome {
     /// The document.
     pub document: Document,
-    /// Indexes of the updates that broke it, in order. They must never be applied again, so remove them from
-    /// the log.
+    /// Indexes of the updates that broke the document, in order. They must never be applied again, so remove
+    /// them from the log.
     pub culprits: Vec<usize>,
 }
 
-/// Loads `snapshot` and applies `updates` in order, skipping those that break the document. Merely rejected
-/// updates are not culprits.
+/// Loads `snapshot` and applies `updates` in order, skipping any that break the document. Updates that are
+/// simply rejected are not reported in `culprits`.
 ///
 /// # Errors
 ///
-/// [`BadUpdate`] if the snapshot cannot be loaded. [`BadUpdate::Engine`] if the result yields no valid
-/// snapshot and no update is to blame.
+/// [`UpdateValidationError`] if the snapshot cannot be loaded. [`UpdateValidationError::Engine`] if the
+/// rebuilt document cannot produce a valid snapshot and the failure cannot be traced to an update.
 pub fn rebuild(
     options: impl Into<DocumentOptions>,
     client: ClientId,
     snapshot: &[u8],
     updates: &[&[u8]],
-) -> Result<RebuildOutcome, BadUpdate> {
+) -> Result<RebuildOutcome, UpdateValidationError> {
     let (options, mut culprits) = (options.into(), Vec::new());
     'again: loop {
         let mut document = Document::load(options, client, snapshot)?;
@@ -48,7 +48,7 @@ pub fn rebuild(
         }
         match first_to_corrupt_snapshot(options, client, snapshot, updates, &culprits)? {
             Some(at) => culprits.push(at),
-            None => return Err(BadUpdate::Engine),
+            None => return Err(UpdateValidationError::Engine),
         }
     }
 }
@@ -59,7 +59,7 @@ fn first_to_corrupt_snapshot(
     snapshot: &[u8],
     updates: &[&[u8]],
     culprits: &[usize],
-) -> Result<Option<usize>, BadUpdate> {
+) -> Result<Option<usize>, UpdateValidationError> {
     let mut document = Document::load(options, client, snapshot)?;
     for (at, update) in updates.iter().enumerate() {
         if !culprits.contains(&at) {

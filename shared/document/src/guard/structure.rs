@@ -1,13 +1,15 @@
 //! Maps each known edit to its list: a shared type and a key within it. A run of edits in the same list is
 //! one entry, so a text document needs only a few bytes per author.
 //!
-//! Honest clients insert an edit between neighbors in the same list, into an existing type, and after every
-//! edit they have seen. yrs and Yjs rely on this. An update that breaks these rules links lists of different
-//! types together. A later honest edit then reads freed memory, or snapshots can no longer be written.
+//! A well-behaved client inserts an edit between neighbors in the same list, into an existing type, and after
+//! every edit it has received. yrs and Yjs rely on this. An update that breaks these rules links the lists of
+//! different types together, so that a later valid edit reads freed memory, or snapshots can no longer be
+//! written.
 //!
-//! Such a block is therefore *forgotten*: its clocks count, but its content is treated as deleted. Rejecting
-//! the whole update would make peers diverge: a peer that loaded a snapshot knows less about deletions than
-//! one that received every update, and would accept it.
+//! A block that breaks these rules is therefore discarded (marked as `forgotten`): it still advances the
+//! clock, but its content is treated as deleted. Rejecting the whole update would make peers diverge, because
+//! a peer that loaded a snapshot has less information about deleted content than one that received every
+//! update, and would accept the update.
 
 use std::collections::hash_map::RandomState;
 use std::collections::{HashMap, HashSet};
@@ -19,7 +21,7 @@ use shared::protocol::state_vector::{ClientId, StateVector};
 use super::order::{Order, OrderEntry, OrderRejection};
 use crate::DocumentKind;
 use crate::roots::{CONTENT, META, OF_SHEET};
-use crate::update::BadUpdate;
+use crate::update::UpdateValidationError;
 use crate::update::content::{ARRAY, ItemContent, MAP, TEXT, UNSAID, XML_TEXT};
 use crate::update::parser::{BlockKind, Id, Parent, Update, UpdateBlock};
 use crate::update::wrap::WrapExceptions;
@@ -27,8 +29,8 @@ use crate::update::wrap::WrapExceptions;
 /// A list of edits: a shared type and a key within it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct List {
-    /// Hash of the type and key, using a per-process secret. 0 for forgotten edits ([`BlockKind::Gc`]), which
-    /// have no list.
+    /// Hash of the type and key, using a per-process secret. 0 for garbage-collected edits
+    /// ([`BlockKind::Gc`]), which do not belong to a list.
     hash: u64,
     /// Nesting depth of the type; 0 for a root.
     depth: u16,
@@ -36,10 +38,10 @@ struct List {
     keyed: bool,
     /// The type's tag in the encoding.
     kind: u8,
-    /// True if it is part of a spreadsheet, which the merge engine reads. Each type can then only hold
-    /// content of its own kind.
+    /// True if the list is part of a spreadsheet, which is read through the merge engine. In that case, each
+    /// type can only hold content that matches its kind.
     in_sheet: bool,
-    /// True if the content is no longer known. It may have been a shared type.
+    /// True if the content has been discarded. It may have been a shared type.
     forgotten: bool,
 }
 
@@ -48,9 +50,10 @@ const NO_LIST: List =
 
 /// The reason a block has no list.
 enum PlacementError {
-    /// No honest client produces such a block.
+    /// The block could not have been produced by a well-behaved client.
     Strange,
-    /// A neighbor was garbage-collected along with everything around it, so the block is too, as in Yjs.
+    /// A neighbor was garbage-collected along with its surrounding content, so this block is
+    /// garbage-collected too, as in Yjs.
     Forgotten,
 }
 
@@ -75,7 +78,7 @@ struct Run {
 #[derive(Debug, Default)]
 struct ClientEdits {
     runs: Vec<Run>,
-    /// Clock of its next edit.
+    /// The clock of the client's next edit.
     end: u32,
 }
 
@@ -100,9 +103,9 @@ pub(super) struct Structure {
 pub(super) enum RecordOutcome {
     /// The update contains new edits, which were recorded.
     New,
-    /// All its edits are known, but it may still contain deletions.
+    /// All of the update's edits are already known, but it may still contain deletions.
     Known,
-    /// It depends on this unknown edit. Nothing was recorded.
+    /// The update depends on this edit, which has not been received yet. Nothing was recorded.
     Missing(Id),
 }
 
@@ -116,9 +119,9 @@ pub(super) struct RollbackState {
     looks: usize,
     /// Blocks in the update that belong to no list.
     pub(super) forgotten: HashSet<Id>,
-    /// True if any of them could not come from an honest client.
+    /// True if any of the discarded blocks could not have come from a well-behaved client.
     pub(super) is_strange: bool,
-    /// True if it adds data to a spreadsheet outside its maps.
+    /// True if the update adds data outside a spreadsheet's root maps.
     pub(super) is_outside_sheets: bool,
     /// Other blocks that need special wrapping for the merge engine.
     pub(super) exceptions: WrapExceptions,
@@ -166,7 +169,7 @@ impl Structure {
         update: &Update<'_>,
         looks: &mut usize,
         before: &mut RollbackState,
-    ) -> Result<RecordOutcome, BadUpdate> {
+    ) -> Result<RecordOutcome, UpdateValidationError> {
         *before = RollbackState { looks: *looks, ..RollbackState::default() };
         let entered = self.record_blocks(update, before);
         *looks = before.looks;
@@ -223,7 +226,7 @@ impl Structure {
         &mut self,
         update: &Update<'_>,
         before: &mut RollbackState,
-    ) -> Result<RecordOutcome, BadUpdate> {
+    ) -> Result<RecordOutcome, UpdateValidationError> {
         let mut clients: Vec<ClientQueue<'_, '_>> =
             update.clients().map(|blocks| ClientQueue { blocks, next: 0, waits: false }).collect();
         let index_of: HashMap<ClientId, usize> = match clients.len() {
@@ -249,7 +252,7 @@ impl Structure {
                         };
                         clients[at].waits = true;
                         if clients[next].waits {
-                            return Err(BadUpdate::OwnFuture);
+                            return Err(UpdateValidationError::OwnFuture);
                         }
                         stack.push(next);
                     }
@@ -258,8 +261,8 @@ impl Structure {
                         if entered == RecordOutcome::New {
                             fit = RecordOutcome::New;
                         }
-                        // The client below may need only this one block, and the next block may depend on
-                        // that client.
+                        // The next client down the stack may be waiting for only this block, and the
+                        // following block may in turn depend on that client.
                         if stack.len() > 1 {
                             stack.pop();
                         }
@@ -274,7 +277,7 @@ impl Structure {
         &mut self,
         block: &UpdateBlock<'_>,
         before: &mut RollbackState,
-    ) -> Result<RecordOutcome, BadUpdate> {
+    ) -> Result<RecordOutcome, UpdateValidationError> {
         let known = self.clock(block.id.client);
         if block.kind == BlockKind::Skip {
             return Ok(RecordOutcome::Known);
@@ -335,7 +338,8 @@ impl Structure {
         Ok(list)
     }
 
-    /// Records whether a block needs special wrapping for the merge engine, and whether it is more than text.
+    /// Records whether a block needs special wrapping for the merge engine, and whether it contains anything
+    /// other than text.
     fn classify_content(&mut self, block: &UpdateBlock<'_>, list: List, before: &mut RollbackState) {
         let BlockKind::Item { content, parent, .. } = block.kind else { return };
         if list.hash == NO_LIST.hash {
@@ -427,7 +431,7 @@ impl Structure {
         known: u32,
         list: List,
         before: &mut RollbackState,
-    ) -> Result<Result<List, PlacementError>, BadUpdate> {
+    ) -> Result<Result<List, PlacementError>, UpdateValidationError> {
         let BlockKind::Item { origin, right_origin, .. } = block.kind else { return Ok(Ok(list)) };
         if list.hash == NO_LIST.hash {
             return Ok(Ok(list));
@@ -439,7 +443,7 @@ impl Structure {
         match self.order.insert_entry(&entry, &mut before.looks) {
             Ok(()) => Ok(Ok(list)),
             Err(OrderRejection::Misplaced) => Ok(Err(PlacementError::Strange)),
-            Err(OrderRejection::Crowded) => Err(BadUpdate::Crowded),
+            Err(OrderRejection::Crowded) => Err(UpdateValidationError::Crowded),
         }
     }
 
@@ -486,10 +490,10 @@ fn list_of(clients: &HashMap<ClientId, ClientEdits>, id: Id) -> List {
     }
 }
 
-/// Returns true if no client would put such content in such a list. In a spreadsheet, yrs would loop forever
-/// on an array containing non-BMP characters, and panic on a format where it expects a value. Elsewhere a
-/// type can hold any content: two clients may use the same name for types of different kinds, and since Yjs
-/// 14 there is only one kind.
+/// Returns true if the content is invalid for this kind of list. In a spreadsheet, yrs would loop forever on
+/// an array containing non-BMP characters, and panic on a formatting attribute where it expects a value.
+/// Elsewhere, a type can hold any content: two clients may use the same name for types of different kinds,
+/// and since Yjs 14 there is only one kind.
 fn is_invalid_content(content: ItemContent, list: List) -> bool {
     match (content, list.kind) {
         (ItemContent::Deleted, _) => false,

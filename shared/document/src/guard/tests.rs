@@ -1,4 +1,4 @@
-//! Tests the guarded document with honest and crafted updates.
+//! Tests the guarded document with both valid and maliciously crafted updates.
 
 use proptest::prelude::*;
 use shared::protocol::lib0::{write_byte_string, write_number};
@@ -7,10 +7,10 @@ use yrs::updates::encoder::Encode;
 use yrs::{Array, Doc, GetString, Map, ReadTxn, Text, Transact, WriteTxn};
 
 use super::*;
-use crate::update::BadUpdate;
+use crate::update::UpdateValidationError;
 use crate::{DocumentKind, text};
 
-/// Creates an honest Yjs client.
+/// Creates a well-behaved Yjs client.
 fn client(id: u64) -> Doc {
     let options = yrs::Options {
         offset_kind: yrs::OffsetKind::Utf16,
@@ -37,7 +37,7 @@ fn document_text(document: &Document) -> String {
     text::content_text(document).unwrap()
 }
 
-fn is_sanitized(applied: Result<ApplyOutcome, BadUpdate>) -> bool {
+fn is_sanitized(applied: Result<ApplyOutcome, UpdateValidationError>) -> bool {
     matches!(applied, Ok(ApplyOutcome::Cleaned(_)))
 }
 
@@ -184,7 +184,7 @@ fn rejects_mutually_dependent_updates() {
         .text("y")
         .finish();
     let mut document = Document::new(DocumentKind::Text, 9);
-    assert_eq!(document.apply(&crafted), Err(BadUpdate::OwnFuture));
+    assert_eq!(document.apply(&crafted), Err(UpdateValidationError::OwnFuture));
     assert!(document.state_vector().is_empty());
 }
 
@@ -244,7 +244,7 @@ fn values_embedded_in_text_have_length_one_and_round_trip() {
 fn misplaced_edit_is_rejected_or_sanitized() {
     let mut document = Document::new(DocumentKind::Text, 9);
     document.apply(&insert(&client(1), 0, "abc")).unwrap();
-    // It claims "c" as its left neighbor and "a" as its right.
+    // The crafted edit specifies "c" as its left neighbor and "a" as its right neighbor.
     let crafted = CraftedUpdate::blocks(2, 3, 0)
         .byte(0xC4)
         .numbers(&[1, 2, 1, 0])
@@ -253,8 +253,8 @@ fn misplaced_edit_is_rejected_or_sanitized() {
         .numbers(&[1, 2])
         .text("y")
         .finish();
-    assert_eq!(document.accept(&crafted), Err(BadUpdate::Misplaced));
-    assert_eq!(document.accept_with_delta(&crafted), Err(BadUpdate::Misplaced));
+    assert_eq!(document.accept(&crafted), Err(UpdateValidationError::Misplaced));
+    assert_eq!(document.accept_with_delta(&crafted), Err(UpdateValidationError::Misplaced));
     assert_eq!((document.clock(3), document_text(&document)), (0, "abc".into()), "nothing of it is left");
     let Ok(ApplyOutcome::Cleaned(cleaned)) = document.apply(&crafted) else { panic!("it fits") };
     assert_eq!((document.clock(3), document_text(&document)), (2, "abcy".into()));
@@ -301,7 +301,7 @@ fn rejected_update_has_no_side_effects() {
         .numbers(&[1, 2])
         .text("d")
         .finish();
-    assert_eq!(document.apply(&mixed), Err(BadUpdate::OwnFuture));
+    assert_eq!(document.apply(&mixed), Err(UpdateValidationError::OwnFuture));
     assert!(document.state_vector().is_empty());
     assert_eq!(document.apply(&insert(&client(1), 0, "abc")), Ok(ApplyOutcome::New));
     assert_eq!(document_text(&document), "abc");
@@ -333,7 +333,7 @@ fn rebuilds_document_from_snapshot_and_log() {
 }
 
 #[test]
-fn repeatedly_overwritten_map_and_nested_types_stay_valid() {
+fn repeated_overwrites_keep_maps_and_nested_types_valid() {
     let ana = client(1);
     let mut document = Document::new(DocumentKind::Sheet, 9);
     for round in 0..20 {
@@ -351,7 +351,7 @@ fn repeatedly_overwritten_map_and_nested_types_stay_valid() {
 }
 
 #[test]
-fn round_trips_yjs_output_from_node() {
+fn round_trips_updates_generated_by_yjs() {
     // Generated in Node with yjs 13: client 1 writes "héllo 😀 world", client 2 inserts "nice " at 6, client 1
     // replaces the first character with "H". Both sync, and client 1 sets meta.title. Then
     // Y.encodeStateAsUpdate and Y.encodeStateVector.
@@ -387,7 +387,7 @@ proptest! {
         for (who, at, deleted, typed, syncs) in edits {
             let doc = &people[who];
             if syncs {
-                // Receives the edits that the others published.
+                // Apply the edits that the other clients have published.
                 let known = doc.transact().state_vector();
                 let news = bare.transact().encode_state_as_update_v1(&known);
                 doc.transact_mut().apply_update(yrs::Update::decode_v1(&news).unwrap()).unwrap();

@@ -15,7 +15,8 @@ pub enum EditOrigin {
     Earlier,
     /// Sent by the author with this index.
     By(usize),
-    /// Not in any of these updates. For example, it lost to a concurrently set value.
+    /// Not found in any of the examined updates, for example when a value was overwritten by a concurrent
+    /// write.
     Unknown,
 }
 
@@ -36,7 +37,7 @@ impl Authorship {
     pub fn add(&mut self, update: &[u8], inserted: EditOrigin, deleted: EditOrigin) {
         let Ok(update) = Update::parse(update, UpdateLimits::DOCUMENT) else { return };
         for block in update.blocks.iter().filter(|block| block.kind != BlockKind::Skip) {
-            // Every client creates these on demand.
+            // These blocks have no author, because every client creates them on demand.
             let is_nobodys = block.id.client >= FIRST_RESERVED_CLIENT;
             self.inserted.claim(
                 block.id,

@@ -18,7 +18,7 @@ pub mod word_diff;
 mod writer;
 
 pub use authorship::{Authorship, EditOrigin};
-pub use trace::{Trace, TracePiece};
+pub use trace::{Trace, TraceSegment};
 
 #[cfg(test)]
 mod tests;

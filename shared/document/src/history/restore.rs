@@ -1,13 +1,14 @@
 //! Restores any Yjs document to its earlier content, as a new edit.
 //!
-//! The content is opaque to this module. A type present in both states, such as a paragraph, is retained so
-//! that concurrent edits to it survive. The items between two such types are replaced if they differ.
+//! This module treats the content as opaque. A shared type that exists in both states, such as a paragraph,
+//! is retained so that concurrent edits to it survive. The items between two retained types are replaced if
+//! they differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::writer::{ListPosition, UpdateWriter};
-use super::{Authorship, Trace, TracePiece};
-use crate::update::BadUpdate;
+use super::{Authorship, Trace, TraceSegment};
+use crate::update::UpdateValidationError;
 use crate::update::parser::{Id, Parent};
 
 /// Returns the update that makes `current` match `earlier`. Both are complete text documents. The first new
@@ -15,13 +16,13 @@ use crate::update::parser::{Id, Parent};
 ///
 /// # Errors
 ///
-/// Either input is not a valid document.
+/// Fails if either input is not a valid document.
 pub fn restore_update(
     current: &[u8],
     earlier: &[u8],
     first: Id,
     except: Option<&str>,
-) -> Result<Vec<u8>, BadUpdate> {
+) -> Result<Vec<u8>, UpdateValidationError> {
     let (nobody, mut writer) = (Authorship::default(), UpdateWriter::new(first));
     Trace::read(current, &nobody, |now| {
         Trace::read(earlier, &nobody, |old| {
@@ -65,7 +66,8 @@ fn restore_list<'a>(
         });
         let Some(twin) = twin else { continue };
         let (there, wanted) = (&pieces[from.0..at], &earlier[from.1..twin]);
-        let shown: Vec<TracePiece> = there.iter().filter(|piece| piece.removed.is_none()).cloned().collect();
+        let shown: Vec<TraceSegment> =
+            there.iter().filter(|piece| piece.removed.is_none()).cloned().collect();
         let [one, other] = [(now, &shown[..]), (old, wanted)].map(|(trace, pieces)| {
             let mut bytes = UpdateWriter::new(Id { client: 0, clock: 0 });
             copy(&mut bytes, trace, pieces, list);
@@ -75,21 +77,26 @@ fn restore_list<'a>(
             shown.iter().for_each(|piece| writer.delete(piece));
             // A key's last value wins. In a list, edits from an offline replica follow the new items.
             let between = match list.key {
-                Some(_) => (there.last().map(TracePiece::last_id), None),
+                Some(_) => (there.last().map(TraceSegment::last_id), None),
                 None => (left, pieces.get(from.0).map(|next| next.id)),
             };
             copy(writer, old, wanted, ListPosition { between, ..list });
         }
-        staying.extend(piece.and_then(TracePiece::as_type));
-        (left, from) = (piece.map(TracePiece::last_id), (at + 1, twin + 1));
+        staying.extend(piece.and_then(TraceSegment::as_type));
+        (left, from) = (piece.map(TraceSegment::last_id), (at + 1, twin + 1));
     }
     staying
 }
 
-fn copy<'a>(writer: &mut UpdateWriter, from: &Trace<'_, 'a>, pieces: &[TracePiece], place: ListPosition<'a>) {
+fn copy<'a>(
+    writer: &mut UpdateWriter,
+    from: &Trace<'_, 'a>,
+    pieces: &[TraceSegment],
+    place: ListPosition<'a>,
+) {
     writer.copy(from, pieces.to_vec(), place, |piece, key| live_pieces(from, Parent::Type(piece.id), key));
 }
 
-fn live_pieces<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, key: Option<&str>) -> Vec<TracePiece> {
+fn live_pieces<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
     trace.pieces(parent, key).into_iter().filter(|piece| piece.removed.is_none()).collect()
 }

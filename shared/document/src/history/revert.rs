@@ -1,10 +1,11 @@
 //! Reverts one author's edits in any Yjs document, preserving everyone else's.
 //!
-//! Their insertions are deleted and their deletions are restored in place. A value someone else has since set
-//! is kept, as is any paragraph or other type of theirs that someone else has written in.
+//! The author's insertions are deleted, and their deletions are restored in place. Values that another user
+//! has since set are kept, as are any paragraphs or other types that the author created and another user has
+//! written in.
 
 use super::writer::{ListPosition, UpdateWriter};
-use super::{EditOrigin, Trace, TracePiece};
+use super::{EditOrigin, Trace, TraceSegment};
 use crate::update::parser::{Id, Parent};
 
 struct Reverter<'t, 'l, 'a> {
@@ -33,11 +34,11 @@ pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Vec<
 
 impl<'a> Reverter<'_, '_, 'a> {
     /// Reverts a type's children. Returns the retained ones.
-    fn revert_children(&self, writer: &mut UpdateWriter, parent: Parent<'a>) -> Vec<TracePiece> {
+    fn revert_children(&self, writer: &mut UpdateWriter, parent: Parent<'a>) -> Vec<TraceSegment> {
         let (mut staying, mut left) = (Vec::new(), None);
-        // Adjacent pieces are restored together, ahead of their old positions, so text an offline replica
-        // typed among them follows them instead of splitting them.
-        let mut run: Option<(Vec<TracePiece>, ListPosition<'a>)> = None;
+        // Adjacent deleted runs are restored together, just before their old positions. Text that an offline
+        // replica inserted between them then ends up after the restored text instead of splitting it.
+        let mut run: Option<(Vec<TraceSegment>, ListPosition<'a>)> = None;
         for piece in self.trace.pieces(parent, None) {
             let between = (left.replace(piece.last_id()), Some(piece.id));
             match piece.removed {
@@ -58,14 +59,15 @@ impl<'a> Reverter<'_, '_, 'a> {
         staying
     }
 
-    /// Reverts a key's value, returning it if retained. A retained type by this author keeps its properties.
+    /// Reverts a key's value, and returns the value if it is retained. If a type created by this author is
+    /// retained, it keeps its properties.
     fn revert_value(
         &self,
         writer: &mut UpdateWriter,
         parent: Parent<'a>,
         key: &'a str,
         is_theirs: bool,
-    ) -> Option<TracePiece> {
+    ) -> Option<TraceSegment> {
         let last = self.trace.pieces(parent, Some(key)).pop()?;
         let place = ListPosition { parent, key: Some(key), between: (Some(last.last_id()), None) };
         let is_live = last.removed.is_none();
@@ -83,7 +85,7 @@ impl<'a> Reverter<'_, '_, 'a> {
         }
     }
 
-    fn copy(&self, writer: &mut UpdateWriter, pieces: Vec<TracePiece>, place: ListPosition<'a>) {
+    fn copy(&self, writer: &mut UpdateWriter, pieces: Vec<TraceSegment>, place: ListPosition<'a>) {
         writer.copy(self.trace, pieces, place, |of, key| {
             let mut pieces = self.trace.pieces(Parent::Type(of.id), key);
             let property = pieces
@@ -95,9 +97,9 @@ impl<'a> Reverter<'_, '_, 'a> {
         });
     }
 
-    /// Returns true if a piece would exist without this author, or contains one that would. The guard limits
-    /// the depth.
-    fn survives_revert(&self, piece: &TracePiece) -> bool {
+    /// Returns true if a [`TraceSegment`] or any of its descendants would exist without this author's edits.
+    /// The guard limits the recursion depth.
+    fn survives_revert(&self, piece: &TraceSegment) -> bool {
         let holds_others = |parent| {
             let mut keys = self.trace.keys(parent).map(Some).chain([None]);
             keys.any(|key| self.trace.pieces(parent, key).iter().any(|piece| self.survives_revert(piece)))

@@ -38,7 +38,7 @@ pub struct VersionList {
 pub enum VersionReason {
     /// The history begins here, for example with an imported file.
     Start,
-    /// Editing paused, or continued for a long time.
+    /// There was a pause in editing, or editing had been going on for a long time.
     Time,
     /// The next edit deleted, replaced or sorted a lot of content.
     BeforeDeletion,
@@ -103,7 +103,7 @@ pub struct SheetChanges {
     pub columns: Vec<String>,
     /// The rows that have or had content.
     pub rows: Vec<RowChanges>,
-    /// Number of non-empty rows and columns omitted. Those with changes are omitted last.
+    /// Number of non-empty rows and columns that were omitted. Unchanged rows and columns are omitted first.
     pub omitted: usize,
 }
 
@@ -116,7 +116,7 @@ pub struct RowChanges {
     pub cells: Vec<Vec<DiffRun>>,
 }
 
-/// The details of a document in the trash that anyone who had access to it can see.
+/// Information about a trashed document, visible to anyone who had access to the document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TrashStatus {
     /// Document title.
@@ -134,11 +134,11 @@ pub struct TrashedDocument {
     pub kind: DocumentKind,
     /// Document title.
     pub title: String,
-    /// The workspace it belonged to.
+    /// The workspace that the document belonged to.
     pub workspace: String,
-    /// The folder it was in.
+    /// The folder that contained the document.
     pub folder: String,
-    /// Its owner and the users who had access.
+    /// The document's owner and the users who had access to it.
     pub sharing: Option<Sharing>,
     /// Creation time, in Unix milliseconds.
     pub created: u64,
@@ -146,7 +146,7 @@ pub struct TrashedDocument {
     pub deleted: u64,
     /// The user who deleted it.
     pub by: Author,
-    /// True if it retains deleted content.
+    /// True if the document retains deleted content.
     pub keep_deleted: bool,
     /// The id of its last version.
     pub version: String,

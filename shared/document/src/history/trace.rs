@@ -1,4 +1,4 @@
-//! A complete document, split into single-origin pieces.
+//! A complete document, split into runs of edits that have the same authorship.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::DocumentKind;
 use crate::guard::{Items, Lists};
 use crate::update::content::{self, ItemContent};
 use crate::update::parser::{BlockKind, Id, Parent, UpdateBlock};
-use crate::update::{BadUpdate, Update};
+use crate::update::{Update, UpdateValidationError};
 
 /// A document annotated with authorship. Includes deleted content only if it was created with `keep_deleted`.
 pub struct Trace<'l, 'a> {
@@ -23,12 +23,12 @@ pub struct Trace<'l, 'a> {
 
 /// Edits by one client that are adjacent in a list and share the same origins.
 #[derive(Debug, Clone)]
-pub struct TracePiece {
+pub struct TraceSegment {
     /// The first edit.
     pub id: Id,
-    /// The origin of its insertion.
+    /// The source of the insertion.
     pub added: EditOrigin,
-    /// The origin of its deletion, if it is deleted.
+    /// The source of the deletion, if the content has been deleted.
     pub removed: Option<EditOrigin>,
     pub(super) len: u32,
     pub(super) content: ItemContent,
@@ -41,12 +41,12 @@ impl<'a> Trace<'_, 'a> {
     ///
     /// # Errors
     ///
-    /// The bytes are not a valid document.
+    /// Fails if the bytes are not a valid document.
     pub fn read<T>(
         bytes: &'a [u8],
         authorship: &Authorship,
         look: impl FnOnce(&Trace<'_, 'a>) -> T,
-    ) -> Result<T, BadUpdate> {
+    ) -> Result<T, UpdateValidationError> {
         let lists = Lists::read(DocumentKind::Text, bytes)?;
         Ok(look(&Trace { bytes, lists: &lists, items: lists.items(), authorship }))
     }
@@ -66,7 +66,7 @@ impl<'a> Trace<'_, 'a> {
     }
 
     /// Returns a type's children, or all values of one of its keys, in order, including deleted ones.
-    pub fn pieces(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TracePiece> {
+    pub fn pieces(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
         let mut pieces = Vec::new();
         let len_max = if key.is_some() { 1 } else { u32::MAX };
         self.items
@@ -80,14 +80,15 @@ impl<'a> Trace<'_, 'a> {
         pieces
     }
 
-    /// Returns the value a key would have without the edits by `them`, or `Some(None)` for no value. Returns
-    /// `None` if they never changed it or someone else has since.
+    /// Returns the value that a key would have without the edits by `them`, or `Some(None)` if it would have
+    /// no value. Returns `None` if that author never changed the key, or if another user has changed it
+    /// since.
     pub fn value_without(
         &self,
         parent: Parent<'a>,
         key: &str,
         them: EditOrigin,
-    ) -> Option<Option<TracePiece>> {
+    ) -> Option<Option<TraceSegment>> {
         let pieces = self.pieces(parent, Some(key));
         let last = pieces.last().filter(|last| last.removed.unwrap_or(last.added) == them)?;
         let earlier = pieces
@@ -97,13 +98,14 @@ impl<'a> Trace<'_, 'a> {
         (earlier.is_some() || last.removed.is_none()).then(|| earlier.cloned())
     }
 
-    fn split_block(&self, block: &UpdateBlock<'_>, len_max: u32, pieces: &mut Vec<TracePiece>) {
+    fn split_block(&self, block: &UpdateBlock<'_>, len_max: u32, pieces: &mut Vec<TraceSegment>) {
         let BlockKind::Item { content, .. } = block.kind else { return };
         let (kind, mut rest) = Update::content(block, self.bytes);
         let is_list = matches!(kind, content::STRING | content::VALUES | content::JSON);
         let (mut id, is_deleted) =
             (block.id, self.items.is_deleted(block.id) || content == ItemContent::Deleted);
-        // Such content has a length prefix, which is rewritten for each piece.
+        // This kind of content has a length prefix, which is rewritten for each part when the content is
+        // split.
         if is_list && rest.number().is_err() {
             return;
         }
@@ -118,7 +120,7 @@ impl<'a> Trace<'_, 'a> {
                 return;
             };
             let removed = is_deleted.then_some(removed);
-            pieces.push(TracePiece { id, added, removed, len, content, encoded: (kind, bytes) });
+            pieces.push(TraceSegment { id, added, removed, len, content, encoded: (kind, bytes) });
             id.clock += len;
         }
     }
@@ -146,8 +148,8 @@ fn take(kind: u8, rest: &mut Lib0Reader<'_>, wanted: u32) -> Option<(u32, Vec<u8
     Some((len, out))
 }
 
-impl TracePiece {
-    /// Returns its plain values.
+impl TraceSegment {
+    /// Returns the plain values in this run of edits.
     pub fn values(&self) -> Vec<Any> {
         let (content::VALUES, bytes) = &self.encoded else { return Vec::new() };
         let mut reader = Lib0Reader::new(bytes);
@@ -168,7 +170,7 @@ impl TracePiece {
         Id { clock: self.id.clock + self.len - 1, ..self.id }
     }
 
-    /// Returns true unless someone other than `them` deleted it.
+    /// Returns true if the content has not been deleted, or was deleted by `them`.
     pub(super) fn is_live_or_deleted_by(&self, them: EditOrigin) -> bool {
         self.removed.is_none_or(|removed| removed == them || removed == EditOrigin::Unknown)
     }

@@ -29,7 +29,8 @@ pub fn runs(trace: &Trace<'_, '_>, unknown: usize) -> Vec<DiffRun> {
     runs
 }
 
-/// Appends the text in a type. Returns true if it directly contains any. The guard limits the depth.
+/// Appends the text of a shared type. Returns true if the type directly contains text. The guard limits the
+/// recursion depth.
 fn collect<'a>(trace: &Trace<'_, 'a>, parent: Parent<'a>, unknown: usize, runs: &mut Vec<DiffRun>) -> bool {
     let mut has_letters = false;
     for piece in trace.pieces(parent, None) {
@@ -56,8 +57,8 @@ fn is_word_char(letter: char) -> bool {
     letter.is_alphanumeric() && letter < '\u{e00}'
 }
 
-/// Splits a string into its first word, last word and everything between. Only those two can continue in
-/// other runs.
+/// Splits a string into its first word, its last word and the text in between. Only the first and last words
+/// can extend into adjacent runs.
 fn split_edge_words(text: &str) -> impl Iterator<Item = &str> {
     let (first, rest) = text.split_at(text.len() - text.trim_start_matches(is_word_char).len());
     let (middle, last) = rest.split_at(rest.trim_end_matches(is_word_char).len());

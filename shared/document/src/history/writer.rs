@@ -1,11 +1,11 @@
-//! Encodes an update made of copied pieces and deletions. Content bytes are copied verbatim.
+//! Encodes an update that consists of copied content and deletions. Content bytes are copied verbatim.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use shared::protocol::lib0::{write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;
 
-use super::{Trace, TracePiece};
+use super::{Trace, TraceSegment};
 use crate::update::content::{HAS_KEY, HAS_ORIGIN, HAS_RIGHT_ORIGIN};
 use crate::update::parser::{Id, Parent};
 
@@ -33,17 +33,18 @@ impl UpdateWriter {
         UpdateWriter { first, next: first, items: 0, bytes: Vec::new(), deleted: BTreeMap::new() }
     }
 
-    pub(super) fn delete(&mut self, piece: &TracePiece) {
+    pub(super) fn delete(&mut self, piece: &TraceSegment) {
         self.deleted.entry(piece.id.client).or_default().insert((piece.id.clock, piece.len));
     }
 
-    /// Copies pieces to a position. For each nested list, `choose` selects what to copy.
+    /// Copies each [`TraceSegment`] to the given position. For each nested list, `choose` selects what to
+    /// copy.
     pub(super) fn copy<'a>(
         &mut self,
         trace: &Trace<'_, 'a>,
-        pieces: Vec<TracePiece>,
+        pieces: Vec<TraceSegment>,
         place: ListPosition<'a>,
-        choose: impl Fn(&TracePiece, Option<&'a str>) -> Vec<TracePiece>,
+        choose: impl Fn(&TraceSegment, Option<&'a str>) -> Vec<TraceSegment>,
     ) {
         // Types may be nested deeply, so this does not recurse.
         let mut lists = VecDeque::from([(pieces, place)]);
@@ -78,7 +79,7 @@ impl UpdateWriter {
     /// Writes one item. Returns the id of its last edit.
     fn write_item(
         &mut self,
-        piece: &TracePiece,
+        piece: &TraceSegment,
         ListPosition { parent, key, between: (left, right) }: ListPosition<'_>,
     ) -> Id {
         let ((kind, content), out) = (&piece.encoded, &mut self.bytes);

@@ -58,7 +58,7 @@ fn container(block: RichTextNode, under: &[RichTextNode]) -> RichTextNode {
     RichTextNode::new("blockContainer", std::iter::once(block).chain(group).collect())
 }
 
-/// Returns a node with BlockNote's names in place of Tiptap's.
+/// Converts a node from Tiptap's node names to BlockNote's.
 fn convert_node(node: &RichTextNode) -> RichTextNode {
     match node.kind.as_str() {
         "text" => node.clone(),

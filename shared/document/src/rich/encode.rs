@@ -13,9 +13,9 @@ use crate::update::parser::{Id, Parent};
 pub(super) enum NewChild {
     /// A shared type. Only an XML element has a name.
     Type { kind: u8, name: String, attributes: Vec<(String, Value)>, children: Vec<NewChild> },
-    /// At least one character.
+    /// A non-empty string.
     Letters(String),
-    /// A format for the following text. Null ends it.
+    /// A formatting attribute that applies to the following text. A null value clears the attribute.
     Format(String, Value),
 }
 
@@ -96,7 +96,7 @@ impl Encoder {
             (None, Parent::Neighbours) => {}
         }
         self.items += 1;
-        // The guard rejects clocks long before they saturate.
+        // The guard rejects large clock values long before this addition could saturate.
         self.next.clock = self.next.clock.saturating_add(len);
         Id { clock: self.next.clock.saturating_sub(1), ..self.next }
     }

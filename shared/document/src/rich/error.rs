@@ -1,7 +1,7 @@
 //! Errors from appending content.
 
 use super::schema::{DEPTH_MAX, NODES_MAX};
-use crate::BadUpdate;
+use crate::UpdateValidationError;
 use crate::guard::EnginePanic;
 
 /// The reason content could not be appended to a rich text document.
@@ -31,7 +31,7 @@ pub enum RichTextError {
     TooManyNodes,
     /// The update exceeds a general update limit, such as size.
     #[error("The content cannot be appended: {0}.")]
-    Refused(BadUpdate),
+    Refused(UpdateValidationError),
     /// The document is broken.
     #[error(transparent)]
     Broken(#[from] EnginePanic),

@@ -1,4 +1,4 @@
-//! Converts between @lexical/yjs shared types and nodes with Tiptap's names.
+//! Converts between @lexical/yjs shared types and Tiptap-style nodes.
 //!
 //! An element is an XML text whose attributes are its properties, such as `__type`. A text node is a property
 //! map followed by its characters. A line break is just a map, and a decorator is an XML element.

@@ -138,7 +138,7 @@ impl<'a> Root<'a> {
             let shared = tree.root(name);
             Some(Root { name, dialect: Dialect::detect(&shared)?, shared })
         });
-        // If all of a root's blocks were deleted, only its name identifies the editor.
+        // If all of a root's blocks were deleted, the root's name is the only way to identify the editor.
         let was_used = |name: &&'a str| tree.items.last(Parent::Root(name)).is_some();
         filled.or_else(|| Root::empty(USUAL_ROOTS.into_iter().find(was_used)?, lists, tree))
     }

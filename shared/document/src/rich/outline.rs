@@ -264,7 +264,8 @@ pub(super) fn continued_style_count(open: &[InlineStyle<'_>], wanted: &[InlineSt
     open.iter().take_while(|style| wanted.iter().any(|other| is_same(style, other))).count()
 }
 
-/// Compares styles. Lines of the same text node share one URL, which is not rescanned for each line.
+/// Compares two styles. Lines from the same text node share a single URL string, so it does not need to be
+/// compared again for each line.
 fn is_same(a: &InlineStyle<'_>, b: &InlineStyle<'_>) -> bool {
     matches!((a, b), (InlineStyle::Link(a), InlineStyle::Link(b)) if std::ptr::eq(*a, *b)) || a == b
 }

@@ -95,7 +95,7 @@ pub(super) fn write(nodes: &[RichTextNode]) -> Vec<NewChild> {
     shared.collect()
 }
 
-/// Converts text nodes to characters, with a format at every mark boundary.
+/// Converts text nodes to runs of text, with a formatting attribute at every mark boundary.
 fn runs(texts: &[RichTextNode]) -> Vec<NewChild> {
     let end = |mark: &RichTextMark| NewChild::Format(mark.kind.clone(), Value::Null);
     let begin = |mark: &RichTextMark| {

@@ -19,20 +19,20 @@ pub(super) const NODES_MAX: usize = 50_000;
 const VALUE_DEPTH_MAX: usize = 16;
 /// Maximum number of marks per text node.
 const MARKS_MAX: usize = 32;
-/// Maximum characters of a name quoted in a message.
+/// Maximum number of characters of a name that are quoted in an error message.
 const NAME_CHARS_MAX: usize = 40;
 
-// BlockNote's wrappers use two levels per content level.
+// BlockNote's wrapper nodes take two nesting levels for each level of content.
 const _: () = assert!(2 * DEPTH_MAX + 4 <= shared::limits::UPDATE_NESTING_MAX);
 
 const LISTS: [&str; 3] = ["bulletList", "orderedList", "taskList"];
 /// Non-list blocks that every dialect accepts under these names.
 const BLOCKS: [&str; 5] = ["paragraph", "heading", "codeBlock", "blockquote", "table"];
 const MARKS: [&str; 6] = ["bold", "italic", "strike", "underline", "code", "link"];
-/// BlockNote's own blocks with text.
+/// BlockNote-specific block types that contain text.
 const BLOCKNOTE_LINES: [&str; 5] =
     ["bulletListItem", "numberedListItem", "checkListItem", "toggleListItem", "quote"];
-/// BlockNote's own blocks without text.
+/// BlockNote-specific block types that do not contain text.
 const BLOCKNOTE_LEAVES: [&str; 5] = ["divider", "image", "video", "audio", "file"];
 /// Names from ProseMirror's example schema. An editor that uses them lacks the Tiptap equivalents.
 const BASIC_NAMES: [&str; 7] =

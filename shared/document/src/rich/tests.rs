@@ -1,5 +1,5 @@
-//! Tests with documents from the real editors. `fixtures/rich/editors.mjs` generated them, and has the
-//! editors load the files these tests write to the `RICH_OUT` directory.
+//! Tests with documents created by the real editors. `fixtures/rich/editors.mjs` generates the fixtures, and
+//! checks that the editors can load the files that these tests write to the `RICH_OUT` directory.
 
 use serde_json::{Value, json};
 use shared::limits::{MESSAGE_BYTES_MAX, UPDATE_NESTING_MAX};
@@ -311,7 +311,7 @@ fn markdown_from_random_text_has_no_raw_angle_brackets() {
 }
 
 #[test]
-fn deepest_documents_fit_in_half_a_thread_stack() {
+fn max_nesting_uses_at_most_half_the_stack() {
     let kinds = [(XML_ELEMENT, "blockquote"), (XML_ELEMENT, "bulletList"), (XML_ELEMENT, "table")];
     let kinds = kinds.into_iter().chain([
         (XML_TEXT, "quote"),

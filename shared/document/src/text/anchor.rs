@@ -12,16 +12,16 @@ use crate::update::parser::Id;
 /// A position in a text document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Anchor {
-    /// The nested type that contains it, or `None` if it is in a root type.
+    /// The nested type that contains the anchor, or `None` if the anchor is in a root type.
     #[serde(rename = "type", default)]
     nested: Option<AnchorId>,
-    /// The root type that contains it.
+    /// The name of the root type that contains the anchor.
     #[serde(default)]
     tname: Option<String>,
-    /// The character it is attached to, or `None` at the end of the text.
+    /// The character that the anchor is attached to, or `None` at the end of the text.
     #[serde(default)]
     item: Option<AnchorId>,
-    /// If negative, it is attached to the character before it.
+    /// If negative, the anchor is attached to the preceding character.
     #[serde(default)]
     assoc: i32,
 }
@@ -35,9 +35,9 @@ struct AnchorId {
 /// The neighbor a position is attached to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AnchorSide {
-    /// The character before it. Text inserted here comes after the position.
+    /// The preceding character. Text inserted at the anchor ends up after the anchor.
     Before,
-    /// The character after it. Text inserted here comes before the position.
+    /// The following character. Text inserted at the anchor ends up before the anchor.
     After,
 }
 
@@ -59,12 +59,13 @@ impl Anchor {
         Anchor { nested: None, tname: None, item: Some(AnchorId { client, clock }), assoc }
     }
 
-    /// Returns the character that it is attached to.
+    /// Returns the character that the anchor is attached to.
     pub(super) fn character(&self) -> Option<Id> {
         self.item.map(|AnchorId { client, clock }| Id { client, clock })
     }
 
-    /// Returns its current offset in UTF-16 code units, or `None` if it is not in this text or not yet known.
+    /// Returns the anchor's current offset in UTF-16 code units, or `None` if the anchor is not in this text
+    /// or refers to an edit that has not been received yet.
     pub(super) fn utf16_offset<T: ReadTxn>(&self, content: &TextRef, txn: &T) -> Option<u32> {
         let assoc = if self.assoc < 0 { Assoc::Before } else { Assoc::After };
         let scope = match (self.item, &self.tname) {

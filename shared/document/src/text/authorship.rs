@@ -1,4 +1,5 @@
-//! Queries for who inserted a character and what they had seen. Each is linear in the number of edits.
+//! Determines which client inserted a character, and which edits that client had received at the time. Each
+//! query takes time linear in the number of edits.
 
 use shared::protocol::state_vector::ClientId;
 
@@ -16,8 +17,8 @@ impl TextDocument {
         self.id_at(at).map(|id| id.client)
     }
 
-    /// Returns the position of the next character inserted by the author of the one at `at`, unless it was
-    /// deleted.
+    /// Given the character at `at`, returns the position of the next character inserted by the same client,
+    /// unless it has been deleted.
     pub fn inserted_next(&self, at: usize) -> Option<usize> {
         let next = self.id_at(at).map(|id| Id { clock: id.clock + 1, ..id })?;
         self.position(&Anchor::attached_to(next, AnchorSide::After))
@@ -40,8 +41,8 @@ impl TextDocument {
         position.is_some_and(|at| self.id_at(at) != origin)
     }
 
-    /// Returns the position of the original neighbor on one side of a character next to `at`, as its author
-    /// saw it. Skips text they inserted there and later deleted.
+    /// For a character adjacent to `at`, returns the position of its original neighbor on the given side at
+    /// the time of insertion. Skips text that the same author inserted there and later deleted.
     fn neighbor(&self, mut id: Id, side: AnchorSide, at: usize) -> Option<usize> {
         for _ in 0..DELETED_MAX {
             let Some(origin) = self.origins(id)?[usize::from(side == AnchorSide::After)] else {

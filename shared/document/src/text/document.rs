@@ -15,7 +15,7 @@ use super::{CONTENT, normalize_newlines};
 use crate::guard::{ApplyOutcome, Document, EnginePanic};
 use crate::rich::{self, RichTextError};
 use crate::undo::{AMENDMENT, Direction, Undo};
-use crate::update::BadUpdate;
+use crate::update::UpdateValidationError;
 use crate::{DocumentKind, META};
 
 /// A text document and its visible text. Positions are in Unicode scalars.
@@ -37,7 +37,7 @@ pub struct TextChange {
     pub update: Vec<u8>,
     /// The deltas for the visible text.
     pub steps: Vec<Delta>,
-    /// True if the reverted step inserted something, even if others have since deleted it.
+    /// True if the reverted step inserted any text, even if other users have since deleted it.
     pub had_insertions: bool,
 }
 
@@ -55,11 +55,11 @@ impl TextDocument {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit, or [`BadUpdate::Engine`] if it is
-    /// incomplete or the merge engine fails.
-    pub fn load(client: ClientId, snapshot: &[u8]) -> Result<TextDocument, BadUpdate> {
+    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit, or
+    /// [`UpdateValidationError::Engine`] if it is incomplete or the merge engine fails.
+    pub fn load(client: ClientId, snapshot: &[u8]) -> Result<TextDocument, UpdateValidationError> {
         let document = Document::load(DocumentKind::Text, client, snapshot)?;
-        TextDocument::from_document(document).map_err(|EnginePanic| BadUpdate::Engine)
+        TextDocument::from_document(document).map_err(|EnginePanic| UpdateValidationError::Engine)
     }
 
     /// Wraps a document whose kind is text.
@@ -197,8 +197,8 @@ impl TextDocument {
         Ok(Some(update))
     }
 
-    /// A typed word and its trailing spaces are one undo step, however long they take. Other edits are
-    /// grouped until a pause.
+    /// Groups a typed word and its trailing spaces into one undo step, regardless of typing speed. Other
+    /// edits are grouped until the user pauses.
     fn group_undo_step(&mut self, typed: Option<char>, at: usize, now_ms: u64) {
         match std::mem::replace(&mut self.typed, typed.map(|new| (new, at + 1))).zip(typed) {
             Some(((last, _), new)) if last.is_whitespace() && !new.is_whitespace() => self.end_undo_step(),
@@ -214,7 +214,10 @@ impl TextDocument {
     /// # Errors
     ///
     /// Each update can fail as in [`Document::apply`]. A rejected update does not affect the others.
-    pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<Delta>, Vec<Result<ApplyOutcome, BadUpdate>>) {
+    pub fn apply(
+        &mut self,
+        updates: &[&[u8]],
+    ) -> (Vec<Delta>, Vec<Result<ApplyOutcome, UpdateValidationError>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
             self.undo.abandon();

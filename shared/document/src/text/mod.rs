@@ -9,7 +9,7 @@
 //! - [`contents`]: any application's document as text or JSON.
 //! - [`anchor`]: positions that move with the characters around them. They are sent as Yjs relative
 //!   positions.
-//! - `authorship`: who inserted a character, and what they had seen.
+//! - `authorship`: which client inserted a character, and which edits it had received at the time.
 //! - `observer`: converts changes reported by the merge engine to deltas.
 //! - `long_text` (feature `testing`): generates a long multi-author document.
 

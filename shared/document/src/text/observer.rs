@@ -23,7 +23,7 @@ pub(super) enum Utf16Delta {
 /// Changes not made by local edits, each a list of operations.
 pub(super) type Changes = Arc<Mutex<Vec<Vec<Utf16Delta>>>>;
 
-/// Collects all text changes except local ones, which the caller already knows about.
+/// Collects all text changes except local edits, which the caller made itself.
 pub(super) fn observe(content: &TextRef) -> Changes {
     let changes = Changes::default();
     let sink = changes.clone();

@@ -105,8 +105,8 @@ fn anchor_follows_its_text_and_round_trips_through_json() {
     text.splice(0, 0, "__", 0).unwrap();
     text.splice(7, 0, "!", 0).unwrap();
     let now: Vec<_> = anchors.iter().map(|anchor| text.position(anchor).unwrap()).collect();
-    // The positions before the first character and after the last are the start and end. All others shift by
-    // two.
+    // Anchors before the first character and after the last one stay at the start and end of the text. All
+    // other anchors shift by two.
     assert_eq!(now, [0, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 8]);
     let foreign: Anchor = serde_json::from_str(r#"{"tname":"other","item":null}"#).unwrap();
     assert_eq!(text.position(&foreign), None);

@@ -49,7 +49,8 @@ impl VisibleText {
         self.rope.char_to_utf16_cu(scalar.min(self.len()))
     }
 
-    /// Returns the scalar at a UTF-16 offset, even inside a surrogate pair. Clamps to the end.
+    /// Converts a UTF-16 offset to a scalar offset, clamped to the end. The UTF-16 offset may fall inside a
+    /// surrogate pair.
     pub fn utf16_to_scalar(&self, unit: usize) -> usize {
         self.rope.utf16_cu_to_char(unit.min(self.len_utf16()))
     }
@@ -59,7 +60,7 @@ impl VisibleText {
         self.rope.char_to_byte(scalar.min(self.len()))
     }
 
-    /// Returns the scalar containing a byte. Clamps to the end.
+    /// Converts a byte offset to the offset of the scalar containing that byte, clamped to the end.
     pub fn byte_to_scalar(&self, byte: usize) -> usize {
         self.rope.byte_to_char(byte.min(self.len_bytes()))
     }
@@ -71,7 +72,7 @@ impl VisibleText {
         (line, scalar - self.rope.line_to_char(line))
     }
 
-    /// Returns the first scalar of a line, or the end if there is no such line.
+    /// Returns the scalar offset at which a line starts, or the end of the text if the line does not exist.
     pub fn line_to_scalar(&self, line: usize) -> usize {
         self.rope.line_to_char(line.min(self.lines()))
     }

@@ -12,10 +12,10 @@ use shared::protocol::state_vector::ClientId;
 
 use super::content::{HAS_KEY, HAS_ORIGIN, HAS_RIGHT_ORIGIN, ItemContent};
 use super::parser::{BlockKind, DeleteRange, Id, Parent, Update};
-use super::{BadUpdate, UpdateLimits};
+use super::{UpdateLimits, UpdateValidationError};
 
-/// Maximum size in bytes of a text fragment's header: info, two ids and the length. Also the limit for the
-/// header before a client's blocks.
+/// Maximum size in bytes of a text fragment's header (info byte, two ids and length). The header that
+/// precedes each client's blocks has the same limit.
 const HEADER_BYTES_MAX: usize = 64;
 
 /// Approximate encoded size of a deletion in bytes.
@@ -47,7 +47,7 @@ struct Block {
 /// The part of a text block not yet emitted.
 #[derive(Debug)]
 struct RemainingText {
-    /// Id of its first character.
+    /// Id of the first remaining character.
     id: Id,
     info: u8,
     right_origin: Option<Id>,
@@ -68,13 +68,17 @@ impl UpdateChunks {
     /// # Errors
     ///
     /// The update is invalid, or one of its values is too large for any message.
-    pub fn new(update: Bytes, bounds: UpdateLimits, bytes_max: usize) -> Result<UpdateChunks, BadUpdate> {
+    pub fn new(
+        update: Bytes,
+        bounds: UpdateLimits,
+        bytes_max: usize,
+    ) -> Result<UpdateChunks, UpdateValidationError> {
         let walked = Update::parse(&update, bounds)?;
         let mut blocks = if update.len() <= bytes_max { Vec::new() } else { sort_by_dependency(&walked) };
         let travels =
             |block: &Block| block.is_text || block.bytes.len() + HEADER_BYTES_MAX <= MESSAGE_BYTES_MAX;
         if !blocks.iter().all(travels) {
-            return Err(BadUpdate::TooLong(MESSAGE_BYTES_MAX));
+            return Err(UpdateValidationError::TooLong(MESSAGE_BYTES_MAX));
         }
         blocks.reverse();
         let deletes = walked.deletes.into();
@@ -261,7 +265,7 @@ fn sort_by_dependency(update: &Update<'_>) -> Vec<Block> {
     }
     let mut order = Vec::with_capacity(update.blocks.len());
     for blocks in update.clients() {
-        // The clients whose blocks are needed, and up to which clock.
+        // The clients whose blocks must be emitted next, each with the clock it has to reach.
         let mut wanted = vec![(blocks[0].id.client, u32::MAX)];
         while let Some(&(client, until)) = wanted.last() {
             let is_next = |of: &ClientQueue| of.next < of.end && update.blocks[of.next].id.clock <= until;
@@ -278,7 +282,8 @@ fn sort_by_dependency(update: &Update<'_>) -> Vec<Block> {
             let is_missing = |id: &Id| {
                 id.client != client
                     && clients.get(&id.client).is_some_and(|of| {
-                        // In a cycle, which no honest client produces, some block has to go first.
+                        // Break dependency cycles by emitting one of the blocks anyway. Well-behaved clients
+                        // never produce cycles.
                         !of.waits && of.next < of.end && update.blocks[of.next].id.clock <= id.clock
                     })
             };

@@ -70,7 +70,7 @@ fn oversized_value_is_rejected_before_splitting() {
     let picture = Any::Buffer(vec![0; MESSAGE_BYTES_MAX].into());
     ana.get_or_insert_map("pictures").insert(&mut ana.transact_mut(), "one", picture);
     let cut = UpdateChunks::new(state(&ana).into(), UpdateLimits::LONG_MESSAGE, PIECE);
-    assert_eq!(cut.err(), Some(BadUpdate::TooLong(MESSAGE_BYTES_MAX)));
+    assert_eq!(cut.err(), Some(UpdateValidationError::TooLong(MESSAGE_BYTES_MAX)));
     const { assert!(MESSAGE_BYTES_MAX < LONG_MESSAGE_BYTES_MAX) };
 }
 

@@ -1,10 +1,11 @@
-//! Block content types and their lengths in clocks. Nested values are parsed without recursion.
+//! Block content types and the number of clock values each occupies. Nested values are parsed without
+//! recursion.
 
 use serde::de::IgnoredAny;
 use shared::limits::UPDATE_NESTING_MAX;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader};
 
-use super::BadUpdate;
+use super::UpdateValidationError;
 
 /// Info byte for a deleted, garbage-collected block.
 pub(super) const GC: u8 = 0;
@@ -64,7 +65,7 @@ pub enum ItemContent {
 pub(super) struct ContentInfo {
     /// The kind of content.
     pub(super) content: ItemContent,
-    /// Length in clocks.
+    /// Number of clock values the content occupies.
     pub(super) len: u32,
     /// Number of values it contains.
     pub(super) values: usize,
@@ -74,7 +75,7 @@ pub(super) struct ContentInfo {
 
 impl ItemContent {
     /// Reads the content of an item.
-    pub(super) fn read(reader: &mut Lib0Reader<'_>, info: u8) -> Result<ContentInfo, BadUpdate> {
+    pub(super) fn read(reader: &mut Lib0Reader<'_>, info: u8) -> Result<ContentInfo, UpdateValidationError> {
         let one = |content, is_exact| Ok(ContentInfo { content, len: 1, values: 0, is_exact });
         match info & KIND {
             DELETED => {
@@ -136,34 +137,34 @@ impl ItemContent {
                 let ValueInfo { values, .. } = value(reader)?;
                 Ok(ContentInfo { content: ItemContent::Subdocument, len: 1, values, is_exact: false })
             }
-            kind => Err(BadUpdate::Kind(kind)),
+            kind => Err(UpdateValidationError::Kind(kind)),
         }
     }
 }
 
-fn length(len: usize) -> Result<u32, BadUpdate> {
-    u32::try_from(len).map_err(|_| BadUpdate::Clock)
+fn length(len: usize) -> Result<u32, UpdateValidationError> {
+    u32::try_from(len).map_err(|_| UpdateValidationError::Clock)
 }
 
 /// Returns a string's length in UTF-16 units, as Yjs counts it.
-fn utf16_len(text: &str) -> Result<u32, BadUpdate> {
+fn utf16_len(text: &str) -> Result<u32, UpdateValidationError> {
     if text.is_ascii() {
         return length(text.len());
     }
     // Each leading byte counts as one unit, plus one more for four-byte characters.
     let units: usize =
         text.bytes().map(|byte| usize::from(byte & 0xC0 != 0x80) + usize::from(byte >= 0xF0)).sum();
-    u32::try_from(units).map_err(|_| BadUpdate::Clock)
+    u32::try_from(units).map_err(|_| UpdateValidationError::Clock)
 }
 
 /// Reads a shared type's tag. The flag is true if the merge engine decodes this type correctly.
-fn shared_type(reader: &mut Lib0Reader<'_>) -> Result<(u8, bool), BadUpdate> {
+fn shared_type(reader: &mut Lib0Reader<'_>) -> Result<(u8, bool), UpdateValidationError> {
     match reader.byte()? {
         kind @ (ARRAY | MAP | TEXT | XML_FRAGMENT | XML_TEXT) => Ok((kind, true)),
         XML_ELEMENT => Ok((XML_ELEMENT, !reader.text()?.starts_with(super::wrap::NAME_MARK))),
         XML_HOOK => Ok(reader.text().map(|_| (XML_HOOK, false))?),
         // Weak links, which Yjs does not support, and unknown types.
-        kind => Err(BadUpdate::Type(kind)),
+        kind => Err(UpdateValidationError::Type(kind)),
     }
 }
 
@@ -176,7 +177,7 @@ fn is_simple(json: &str) -> bool {
 
 /// Rejects text that JavaScript cannot parse as JSON, and values nested too deeply. Accepts lone surrogates,
 /// which JavaScript writes as `\ud83d`.
-fn check_json(text: &str) -> Result<(), BadUpdate> {
+fn check_json(text: &str) -> Result<(), UpdateValidationError> {
     let (mut depth, mut is_quoted, mut is_escaped) = (0usize, false, false);
     for byte in text.bytes() {
         match byte {
@@ -188,16 +189,16 @@ fn check_json(text: &str) -> Result<(), BadUpdate> {
             _ => {}
         }
         if depth > UPDATE_NESTING_MAX {
-            return Err(BadUpdate::Nesting);
+            return Err(UpdateValidationError::Nesting);
         }
     }
-    serde_json::from_str::<IgnoredAny>(text).map(drop).map_err(|_| BadUpdate::Json)
+    serde_json::from_str::<IgnoredAny>(text).map(drop).map_err(|_| UpdateValidationError::Json)
 }
 
 /// Result of reading a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ValueInfo {
-    /// Number of values that it contains, including itself.
+    /// Total number of values: the value itself plus all nested values.
     pub(super) values: usize,
     /// True if it round-trips through the merge engine unchanged. The engine turns BigInt and −0 into plain
     /// numbers and reorders object keys.
@@ -205,7 +206,7 @@ pub(crate) struct ValueInfo {
 }
 
 /// Reads one value in lib0's `any` encoding.
-pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, BadUpdate> {
+pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, UpdateValidationError> {
     let (mut values, mut is_exact) = (0, true);
     // Stack of open arrays and objects: the remaining member count, and whether members have keys.
     let mut open: Vec<(usize, bool)> = Vec::new();
@@ -236,7 +237,7 @@ pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, BadUpdate>
         };
         if let Some(members) = members {
             if open.len() == UPDATE_NESTING_MAX {
-                return Err(BadUpdate::Nesting);
+                return Err(UpdateValidationError::Nesting);
             }
             open.push(members);
         }
@@ -318,7 +319,7 @@ mod tests {
         // Arrays nested a million levels deep.
         let mut bytes = [117, 1].repeat(1_000_000);
         bytes.push(126);
-        assert_eq!(value(&mut Lib0Reader::new(&bytes)), Err(BadUpdate::Nesting));
+        assert_eq!(value(&mut Lib0Reader::new(&bytes)), Err(UpdateValidationError::Nesting));
         let mut most = [117, 1].repeat(UPDATE_NESTING_MAX);
         most.push(126);
         let read = value(&mut Lib0Reader::new(&most)).map(|value| value.values);

@@ -1,8 +1,8 @@
 //! Reads and writes shared map entries without the merge engine, which needs several microseconds and about a
 //! kilobyte per entry: most of the cost of a large spreadsheet file.
 //!
-//! A *first entry* is the first value under its key. It specifies its map and key, and has no other
-//! dependencies.
+//! A [`FirstEntry`] is the first value ever written to a map key. It references its map and key directly, and
+//! has no other dependencies.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -13,20 +13,21 @@ use yrs::encoding::read::Cursor;
 
 use super::content::{self, ItemContent};
 use super::parser::{BlockKind, DeleteRange, Id, Parent, Update, UpdateBlock};
-use super::{BadUpdate, UpdateLimits};
+use super::{UpdateLimits, UpdateValidationError};
 
-/// A first entry.
+/// The first value ever written to a map key.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FirstEntry<'a> {
-    /// The edit that created its map.
+    /// Id of the edit that created the containing map.
     pub map: Id,
-    /// Its key.
+    /// The entry's key.
     pub key: &'a str,
-    /// Its value.
+    /// The entry's value.
     pub value: Any,
 }
 
-/// Encodes entries as one update, starting at the id `first`. Their keys must be new to their maps.
+/// Encodes entries as one update, starting at the id `first`. The keys must not already exist in the target
+/// maps.
 pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = FirstEntry<'a>>) -> Vec<u8> {
     let mut out = Vec::new();
     for number in [1, entries.len() as u64, first.client, first.clock.into()] {
@@ -47,16 +48,19 @@ pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = FirstEntry<'a
     out
 }
 
-/// Extracts the first entries from nested maps stored under any of these keys. Returns the document without
-/// them, which is only suitable for reading.
+/// Extracts every [`FirstEntry`] from the nested maps stored under the given keys. Returns the document with
+/// those entries removed, which must only be used for reading.
 ///
-/// `state` is a complete document, in which every entry that lost a conflict is deleted, so the rest need no
-/// merging.
+/// `state` is a complete document, so entries that lost a conflict are already deleted and the remaining
+/// entries do not need to be merged.
 ///
 /// # Errors
 ///
 /// The bytes are not a valid document.
-pub fn split<'a>(state: &'a [u8], keys: &[&str]) -> Result<(Vec<u8>, Vec<FirstEntry<'a>>), BadUpdate> {
+pub fn split<'a>(
+    state: &'a [u8],
+    keys: &[&str],
+) -> Result<(Vec<u8>, Vec<FirstEntry<'a>>), UpdateValidationError> {
     let update = Update::parse(state, UpdateLimits::DOCUMENT)?;
     let is_map = |block: &&UpdateBlock<'_>| {
         matches!(block.kind, BlockKind::Item { parent: Parent::Type(_), key: Some(key), content: ItemContent::Type(content::MAP), .. }
@@ -91,7 +95,7 @@ pub fn split<'a>(state: &'a [u8], keys: &[&str]) -> Result<(Vec<u8>, Vec<FirstEn
 /// # Errors
 ///
 /// An update is invalid, or does not start where that client's previous one ended.
-pub fn join<'a>(updates: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, BadUpdate> {
+pub fn join<'a>(updates: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, UpdateValidationError> {
     let mut joined = Sections::default();
     for bytes in updates {
         let update = Update::parse(bytes, UpdateLimits::DOCUMENT)?;
@@ -139,11 +143,11 @@ struct Section {
 }
 
 impl Sections {
-    /// Returns the section that this edit continues.
-    fn section_for(&mut self, Id { client, clock }: Id) -> Result<&mut Section, BadUpdate> {
+    /// Returns the section to append this edit to.
+    fn section_for(&mut self, Id { client, clock }: Id) -> Result<&mut Section, UpdateValidationError> {
         let section =
             self.blocks.entry(client).or_insert(Section { first: clock, end: clock, ..Section::default() });
-        if section.end == clock { Ok(section) } else { Err(BadUpdate::Clock) }
+        if section.end == clock { Ok(section) } else { Err(UpdateValidationError::Clock) }
     }
 
     fn delete(&mut self, deletes: &[DeleteRange]) {
@@ -155,7 +159,7 @@ impl Sections {
     fn finish(self) -> Vec<u8> {
         let mut out = Vec::new();
         write_number(&mut out, self.blocks.len() as u64);
-        // Yjs writes the highest client first.
+        // Yjs writes clients in descending order of id.
         for (client, mut section) in self.blocks.into_iter().rev() {
             section.write_dropped();
             for number in [section.count, client, section.first.into()] {

@@ -36,9 +36,9 @@ pub use weight::Weight;
 pub struct UpdateLimits {
     /// Maximum size in bytes.
     pub bytes: usize,
-    /// Maximum number of blocks, and of values across all blocks.
+    /// Maximum number of blocks. The same limit applies to the total number of values in the blocks.
     pub blocks: usize,
-    /// Maximum number of clients with blocks in it.
+    /// Maximum number of distinct clients that have blocks in the update.
     pub clients: usize,
     /// Maximum number of comparisons with other edits inserted between the same neighbors. When many users
     /// insert at one position, the merge engine compares every pair of edits.
@@ -63,9 +63,9 @@ pub enum MisplacedEditPolicy {
 pub enum PendingPolicy {
     /// Drop the update.
     Refuse,
-    /// Buffer it if there is room ([`shared::limits::PENDING_UPDATES_MAX`]).
+    /// Buffer the update unless the buffer is full ([`shared::limits::PENDING_UPDATES_MAX`]).
     Keep,
-    /// Always buffer it.
+    /// Always buffer the update.
     KeepAll,
 }
 
@@ -88,7 +88,8 @@ impl UpdateLimits {
     /// Limits for a large client message, which is applied in chunks.
     pub const LONG_MESSAGE: UpdateLimits =
         UpdateLimits { bytes: LONG_MESSAGE_BYTES_MAX, ..UpdateLimits::MESSAGE };
-    /// Limits for a complete saved document. Counts are unlimited, since anything once accepted must load.
+    /// Limits for a complete saved document. Counts are unlimited, because previously accepted content must
+    /// always be loadable.
     pub const DOCUMENT: UpdateLimits = UpdateLimits {
         bytes: STATE_BYTES_MAX,
         blocks: usize::MAX,
@@ -101,7 +102,7 @@ impl UpdateLimits {
 
 /// The reason an update was rejected. No part of it was applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum BadUpdate {
+pub enum UpdateValidationError {
     /// The update exceeds the size limit.
     #[error("the update exceeds the limit of {0} bytes")]
     TooLong(usize),
@@ -138,7 +139,7 @@ pub enum BadUpdate {
     /// A format or an embed is not JSON.
     #[error("a format or embed is not valid JSON")]
     Json,
-    /// A block's neighbor is itself or a later edit by the same client.
+    /// A block references itself, or a later edit by the same client, as its neighbor.
     #[error("a block refers to itself or to a later block")]
     OwnFuture,
     /// A client's deletions are out of order or empty.
@@ -155,14 +156,14 @@ pub enum BadUpdate {
     /// The update adds data to a spreadsheet outside its sheets.
     #[error("a spreadsheet can only contain the sheets, names, notes and choices maps")]
     OutsideSheets,
-    /// Ordering its edits among others with the same neighbors would take too long.
+    /// So many edits share the same insertion position that ordering them would take too long.
     #[error("too many edits at the same position")]
     Crowded,
     /// The update depends on an unknown edit and too many are already pending. It remains in the log and can
     /// be reread later.
     #[error("too many updates have missing dependencies")]
     NoRoom,
-    /// The merge engine rejected the update, or broke and was rebuilt without it.
+    /// The merge engine rejected the update, or failed and was rebuilt without the update.
     #[error("the merge engine rejected the update")]
     Engine,
 }
@@ -172,8 +173,8 @@ pub enum BadUpdate {
 pub struct UpdateSummary {
     /// Each client's clock range, in encoded order. Gaps between blocks count as covered.
     pub clocks: Vec<ClockRange>,
-    /// The end of each client's last deletion, if any. Every edit up to it must be known before all deletions
-    /// can be applied.
+    /// The end clock of each client's last deleted range, if any. The deletions can only be fully applied
+    /// once all edits up to that clock have been received.
     pub deletes: Vec<(ClientId, u32)>,
 }
 
@@ -204,8 +205,9 @@ impl UpdateSummary {
 ///
 /// # Errors
 ///
-/// [`BadUpdate`] if the update is malformed or exceeds the message limits. The variant gives the cause.
-pub fn validate(update: &[u8]) -> Result<UpdateSummary, BadUpdate> {
+/// [`UpdateValidationError`] if the update is malformed or exceeds the message limits. The variant gives the
+/// cause.
+pub fn validate(update: &[u8]) -> Result<UpdateSummary, UpdateValidationError> {
     Ok(Update::parse(update, UpdateLimits::MESSAGE)?.summary())
 }
 

@@ -12,14 +12,14 @@ use shared::protocol::lib0::{Lib0Reader, write_number};
 use shared::protocol::state_vector::{ClientId, StateVector};
 
 use super::content::{self, ItemContent};
-use super::{BadUpdate, ClockRange, UpdateLimits, UpdateSummary, Weight};
+use super::{ClockRange, UpdateLimits, UpdateSummary, UpdateValidationError, Weight};
 
 /// Id of one edit (Yjs: item id).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Id {
-    /// The client that made it.
+    /// The client that made the edit.
     pub client: ClientId,
-    /// Its sequence number among the client's edits.
+    /// The edit's per-client sequence number.
     pub clock: u32,
 }
 
@@ -43,15 +43,15 @@ pub enum BlockKind<'a> {
     Skip,
     /// An item.
     Item {
-        /// The edit to its left when it was inserted.
+        /// The item's left neighbor at the time of insertion.
         origin: Option<Id>,
-        /// The edit to its right when it was inserted.
+        /// The item's right neighbor at the time of insertion.
         right_origin: Option<Id>,
-        /// The type that contains it.
+        /// The shared type that contains the item.
         parent: Parent<'a>,
-        /// Its key, if it is in a map.
+        /// The item's key, if the parent is a map.
         key: Option<&'a str>,
-        /// Its content.
+        /// The item's content.
         content: ItemContent,
     },
 }
@@ -69,7 +69,7 @@ pub struct UpdateBlock<'a> {
     pub(crate) is_exact: bool,
     /// The block's byte range in the update.
     pub(super) bytes: Range<usize>,
-    /// Byte offset of its content in the update.
+    /// Byte offset of the block's content in the update.
     pub(super) content_at: usize,
 }
 
@@ -118,18 +118,18 @@ impl<'a> Update<'a> {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate`] if the update is malformed or exceeds `bounds`. The variant gives the cause.
-    pub fn parse(bytes: &'a [u8], bounds: UpdateLimits) -> Result<Update<'a>, BadUpdate> {
+    /// [`UpdateValidationError`] if the update is malformed or exceeds `bounds`. The variant gives the cause.
+    pub fn parse(bytes: &'a [u8], bounds: UpdateLimits) -> Result<Update<'a>, UpdateValidationError> {
         Ok(Parser::run(bytes, bounds, Retention::All)?.update)
     }
 
-    /// Validates an update of any size like [`Update::parse`], but without storing its blocks. Returns its
-    /// weight and the state vector it implies.
+    /// Validates an update of any size like [`Update::parse`], but without storing its blocks. Returns the
+    /// update's estimated memory usage and its state vector.
     ///
     /// # Errors
     ///
     /// The update is not valid.
-    pub fn measure(bytes: &[u8]) -> Result<(Weight, StateVector), BadUpdate> {
+    pub fn measure(bytes: &[u8]) -> Result<(Weight, StateVector), UpdateValidationError> {
         let walk = Parser::run(bytes, UpdateLimits::DOCUMENT, Retention::Last)?;
         Ok((walk.weight, walk.update.blocks.iter().map(|last| (last.id.client, last.end())).collect()))
     }
@@ -164,8 +164,8 @@ impl<'a> Update<'a> {
         self.blocks.iter().all(|block| block.is_exact)
     }
 
-    /// Re-encodes the update with the given blocks, identified by first edit, marked deleted and stripped of
-    /// content. `bytes` is the parsed buffer.
+    /// Re-encodes the update with the given blocks marked as deleted and their content removed. Blocks are
+    /// identified by the id of their first edit. `bytes` is the parsed buffer.
     pub(crate) fn without(&self, bytes: &[u8], forgotten: &HashSet<Id>) -> Vec<u8> {
         self.rewrite(bytes, |block, out| {
             if forgotten.contains(&block.id) {
@@ -201,7 +201,7 @@ impl<'a> Update<'a> {
         out
     }
 
-    /// Returns its clocks and deletions.
+    /// Returns the update's clock ranges and deletions.
     pub fn summary(&self) -> UpdateSummary {
         let range = |blocks: &[UpdateBlock<'_>]| {
             let (first, last) = (blocks.first()?, blocks.last()?);
@@ -234,9 +234,13 @@ enum Retention {
 }
 
 impl<'a> Parser<'a> {
-    fn run(bytes: &'a [u8], bounds: UpdateLimits, keep: Retention) -> Result<Parser<'a>, BadUpdate> {
+    fn run(
+        bytes: &'a [u8],
+        bounds: UpdateLimits,
+        keep: Retention,
+    ) -> Result<Parser<'a>, UpdateValidationError> {
         if bytes.len() > bounds.bytes {
-            return Err(BadUpdate::TooLong(bounds.bytes));
+            return Err(UpdateValidationError::TooLong(bounds.bytes));
         }
         let (reader, weight) = (Lib0Reader::new(bytes), Weight::from_encoded_len(bytes.len()));
         let mut walk = Parser { reader, bounds, values: 0, keep, update: Update::default(), weight };
@@ -244,14 +248,14 @@ impl<'a> Parser<'a> {
         walk.deletions()?;
         match walk.reader.remaining() {
             0 => Ok(walk),
-            trailing => Err(BadUpdate::Trailing(trailing)),
+            trailing => Err(UpdateValidationError::Trailing(trailing)),
         }
     }
 
-    fn clients(&mut self) -> Result<(), BadUpdate> {
+    fn clients(&mut self) -> Result<(), UpdateValidationError> {
         let count = self.reader.count(3)?;
         if count > self.bounds.clients {
-            return Err(BadUpdate::TooManyClients(self.bounds.clients));
+            return Err(UpdateValidationError::TooManyClients(self.bounds.clients));
         }
         let mut named = SeenClients::default();
         for _ in 0..count {
@@ -259,7 +263,7 @@ impl<'a> Parser<'a> {
             let client = self.reader.number()?;
             let mut clock = self.clock()?;
             if blocks == 0 {
-                return Err(BadUpdate::EmptyBlock);
+                return Err(UpdateValidationError::EmptyBlock);
             }
             named.insert_unique(client)?;
             let mut previous = None;
@@ -276,7 +280,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn block(&mut self, id: Id) -> Result<UpdateBlock<'a>, BadUpdate> {
+    fn block(&mut self, id: Id) -> Result<UpdateBlock<'a>, UpdateValidationError> {
         self.count_values(1)?;
         let start = self.reader.position();
         let info = self.reader.byte()?;
@@ -294,17 +298,17 @@ impl<'a> Parser<'a> {
             }
         };
         if len == 0 {
-            return Err(BadUpdate::EmptyBlock);
+            return Err(UpdateValidationError::EmptyBlock);
         }
         if id.clock.checked_add(len).is_none_or(|end| end > CLOCK_MAX) {
-            return Err(BadUpdate::Clock);
+            return Err(UpdateValidationError::Clock);
         }
         let block = UpdateBlock { id, len, kind, is_exact, bytes: start..self.reader.position(), content_at };
         if let BlockKind::Item { origin, right_origin, parent, .. } = block.kind {
             let own_future = |id: Id| id.client == block.id.client && id.clock >= block.id.clock;
             let parent = if let Parent::Type(id) = parent { Some(id) } else { None };
             if [origin, right_origin, parent].into_iter().flatten().any(own_future) {
-                return Err(BadUpdate::OwnFuture);
+                return Err(UpdateValidationError::OwnFuture);
             }
         }
         Ok(block)
@@ -314,7 +318,7 @@ impl<'a> Parser<'a> {
     fn item_header(
         &mut self,
         info: u8,
-    ) -> Result<impl FnOnce(ItemContent) -> BlockKind<'a> + use<'a>, BadUpdate> {
+    ) -> Result<impl FnOnce(ItemContent) -> BlockKind<'a> + use<'a>, UpdateValidationError> {
         let origin = if info & content::HAS_ORIGIN != 0 { Some(self.id()?) } else { None };
         let right_origin = if info & content::HAS_RIGHT_ORIGIN != 0 { Some(self.id()?) } else { None };
         let (mut parent, mut key) = (Parent::Neighbours, None);
@@ -322,7 +326,7 @@ impl<'a> Parser<'a> {
             parent = match self.reader.number()? {
                 1 => Parent::Root(self.reader.text()?),
                 0 => Parent::Type(self.id()?),
-                _ => return Err(BadUpdate::Parent),
+                _ => return Err(UpdateValidationError::Parent),
             };
             if info & content::HAS_KEY != 0 {
                 key = Some(self.reader.text()?);
@@ -331,11 +335,11 @@ impl<'a> Parser<'a> {
         Ok(move |content| BlockKind::Item { origin, right_origin, parent, key, content })
     }
 
-    fn deletions(&mut self) -> Result<(), BadUpdate> {
+    fn deletions(&mut self) -> Result<(), UpdateValidationError> {
         self.update.deletes_at = self.reader.position();
         let count = self.reader.count(2)?;
         if count > self.bounds.clients {
-            return Err(BadUpdate::TooManyClients(self.bounds.clients));
+            return Err(UpdateValidationError::TooManyClients(self.bounds.clients));
         }
         let mut named = SeenClients::default();
         for _ in 0..count {
@@ -347,9 +351,12 @@ impl<'a> Parser<'a> {
             for _ in 0..ranges {
                 let (clock, len) = (self.clock()?, self.clock()?);
                 if len == 0 || clock < end {
-                    return Err(BadUpdate::DeleteOrder);
+                    return Err(UpdateValidationError::DeleteOrder);
                 }
-                end = clock.checked_add(len).filter(|end| *end <= CLOCK_MAX).ok_or(BadUpdate::Clock)?;
+                end = clock
+                    .checked_add(len)
+                    .filter(|end| *end <= CLOCK_MAX)
+                    .ok_or(UpdateValidationError::Clock)?;
                 self.weight.add_deletion();
                 if self.keep == Retention::All {
                     self.update.deletes.push(DeleteRange { id: Id { client, clock }, len });
@@ -359,21 +366,21 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn id(&mut self) -> Result<Id, BadUpdate> {
+    fn id(&mut self) -> Result<Id, UpdateValidationError> {
         Ok(Id { client: self.reader.number()?, clock: self.clock()? })
     }
 
-    fn clock(&mut self) -> Result<u32, BadUpdate> {
+    fn clock(&mut self) -> Result<u32, UpdateValidationError> {
         match self.reader.number_u32()? {
             clock if clock <= CLOCK_MAX => Ok(clock),
-            _ => Err(BadUpdate::Clock),
+            _ => Err(UpdateValidationError::Clock),
         }
     }
 
-    fn count_values(&mut self, values: usize) -> Result<(), BadUpdate> {
+    fn count_values(&mut self, values: usize) -> Result<(), UpdateValidationError> {
         self.values += values;
         if self.values > self.bounds.blocks {
-            return Err(BadUpdate::TooManyBlocks(self.bounds.blocks));
+            return Err(UpdateValidationError::TooManyBlocks(self.bounds.blocks));
         }
         Ok(())
     }
@@ -387,10 +394,10 @@ struct SeenClients {
 }
 
 impl SeenClients {
-    fn insert_unique(&mut self, client: ClientId) -> Result<(), BadUpdate> {
+    fn insert_unique(&mut self, client: ClientId) -> Result<(), UpdateValidationError> {
         for place in &mut self.first {
             match place {
-                Some(named) if *named == client => return Err(BadUpdate::ClientTwice(client)),
+                Some(named) if *named == client => return Err(UpdateValidationError::ClientTwice(client)),
                 Some(_) => {}
                 None => {
                     *place = Some(client);
@@ -398,6 +405,6 @@ impl SeenClients {
                 }
             }
         }
-        if self.more.insert(client) { Ok(()) } else { Err(BadUpdate::ClientTwice(client)) }
+        if self.more.insert(client) { Ok(()) } else { Err(UpdateValidationError::ClientTwice(client)) }
     }
 }

@@ -5,7 +5,7 @@ use yrs::{Doc, Map, ReadTxn, Text, Transact, WriteTxn, XmlFragment};
 use super::*;
 
 #[test]
-fn parses_every_content_type_clients_write() {
+fn parses_all_client_content_types() {
     let doc = Doc::with_client_id(7);
     let mut txn = doc.transact_mut();
     let text = txn.get_or_insert_text("content");
@@ -33,13 +33,13 @@ fn parses_every_content_type_clients_write() {
 #[test]
 fn huge_counts_and_clocks_are_rejected_before_allocating() {
     let huge = [0xff, 0xff, 0xff, 0xff, 0x07];
-    assert_eq!(validate(&huge), Err(BadUpdate::Encoding(Lib0Error::End)));
+    assert_eq!(validate(&huge), Err(UpdateValidationError::Encoding(Lib0Error::End)));
     // One client, one block, id 1, clock 2³¹ − 1, and a deleted block of length 1.
     let late = [1, 1, 1, 0xff, 0xff, 0xff, 0xff, 0x07, 0, 1, 0];
-    assert_eq!(validate(&late), Err(BadUpdate::Clock));
+    assert_eq!(validate(&late), Err(UpdateValidationError::Clock));
     // Deletions for one client, id 1: one range starting at 1, of length 2³¹ − 1.
     let beyond = [0, 1, 1, 1, 1, 0xff, 0xff, 0xff, 0xff, 0x07];
-    assert_eq!(validate(&beyond), Err(BadUpdate::Clock));
+    assert_eq!(validate(&beyond), Err(UpdateValidationError::Clock));
 }
 
 #[test]
@@ -55,17 +55,17 @@ fn rejects_unsupported_kinds_and_duplicate_clients() {
         assert!(validate(&sound).is_ok(), "{sound:?}");
     }
     for (bytes, why) in [
-        (item(0x0b, &[0]), BadUpdate::Kind(11)),
-        (item(0x14, &[1, b'x']), BadUpdate::Kind(20)),
-        (item(0x07, &[7]), BadUpdate::Type(7)),
-        (item(0x04, &[0]), BadUpdate::EmptyBlock),
-        (item(0x05, &[1, b'{']), BadUpdate::Json),
-        (item(0x04, &[1, 0xff]), BadUpdate::Encoding(Lib0Error::Utf8)),
-        (vec![2, 1, 1, 0, 0, 1, 1, 1, 1, 0, 1, 0], BadUpdate::ClientTwice(1)),
-        (vec![0, 2, 1, 0, 1, 0], BadUpdate::ClientTwice(1)),
-        (vec![0, 1, 1, 2, 5, 1, 4, 1], BadUpdate::DeleteOrder),
-        (vec![1, 1, 1, 3, 0x84, 1, 3, 1, b'x', 0], BadUpdate::OwnFuture),
-        (vec![0, 0, 0], BadUpdate::Trailing(1)),
+        (item(0x0b, &[0]), UpdateValidationError::Kind(11)),
+        (item(0x14, &[1, b'x']), UpdateValidationError::Kind(20)),
+        (item(0x07, &[7]), UpdateValidationError::Type(7)),
+        (item(0x04, &[0]), UpdateValidationError::EmptyBlock),
+        (item(0x05, &[1, b'{']), UpdateValidationError::Json),
+        (item(0x04, &[1, 0xff]), UpdateValidationError::Encoding(Lib0Error::Utf8)),
+        (vec![2, 1, 1, 0, 0, 1, 1, 1, 1, 0, 1, 0], UpdateValidationError::ClientTwice(1)),
+        (vec![0, 2, 1, 0, 1, 0], UpdateValidationError::ClientTwice(1)),
+        (vec![0, 1, 1, 2, 5, 1, 4, 1], UpdateValidationError::DeleteOrder),
+        (vec![1, 1, 1, 3, 0x84, 1, 3, 1, b'x', 0], UpdateValidationError::OwnFuture),
+        (vec![0, 0, 0], UpdateValidationError::Trailing(1)),
     ] {
         assert_eq!(validate(&bytes), Err(why), "{bytes:?}");
     }

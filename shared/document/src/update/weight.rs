@@ -1,36 +1,39 @@
-//! An update's weight: its estimated memory footprint in a [`Document`](crate::Document).
+//! Estimates how much memory an update uses once it is applied to a [`Document`](crate::Document).
 //!
-//! Encoded size is a poor guide. A million characters take one megabyte if pasted at once, but three hundred
-//! if each is its own block. With such a document plus its copy for saving, a service had 692 MB resident.
+//! Encoded size is a poor predictor. A million characters take 1 MB if pasted at once, but 300 MB if each is
+//! a separate block. In the latter case, a service holding the document and a copy for saving used 692 MB of
+//! resident memory.
 
 use super::content::ItemContent;
 use super::parser::{BlockKind, Id, UpdateBlock};
 
-/// Weight of a block excluding content: the merge engine's item plus the guard's record.
+/// Memory overhead per block, excluding content: the merge engine's item plus the guard's bookkeeping.
 pub const BLOCK_BYTES: usize = 300;
 
-/// Weight of a block created by a split. Its header has two ids and a length, at most 32 bytes.
+/// Memory cost of a block created by a split. Its header holds two ids and a length, which take at most 32
+/// bytes.
 const SPLIT_BYTES: usize = BLOCK_BYTES + 32 * BYTES_PER_BYTE;
 
-/// Weight of a plain value in a block, excluding its text.
+/// Memory cost of a plain value in a block, excluding its text.
 const VALUE_BYTES: usize = 48;
 
-/// Weight per encoded byte: one copy in the document, plus three during a save.
+/// Memory cost per encoded byte: one copy in the document, plus three during a save.
 const BYTES_PER_BYTE: usize = 4;
 
-/// The weight of an update. All fields are in bytes.
+/// The estimated memory usage of an update. All fields are in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Weight {
-    /// Weight of its own blocks. For a complete document, this is the document's weight.
+    /// Memory used by the update's own blocks. For a complete document, this is the document's total memory
+    /// usage.
     pub own: usize,
-    /// Maximum weight of the blocks created when its insertions split existing ones.
+    /// Maximum additional memory used when the update's insertions split existing blocks.
     pub splits_by_insertions: usize,
-    /// Likewise for its deletions.
+    /// Maximum additional memory used when the update's deletions split existing blocks.
     pub splits_by_deletions: usize,
 }
 
 impl Weight {
-    /// Returns the maximum weight the update can add to a document.
+    /// Returns an upper bound on how much the update can increase a document's memory usage.
     pub fn growth(&self) -> usize {
         self.own + self.splits_by_insertions + self.splits_by_deletions
     }
@@ -72,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn single_character_blocks_weigh_far_more_than_pasted_text() {
+    fn single_character_blocks_use_far_more_memory_than_pasted_text() {
         let [mut pasted, mut scattered] = [1, 2].map(|client| TextDocument::new(client).unwrap());
         pasted.splice(0, 0, &"x".repeat(1_000), 0).unwrap();
         (0..1_000).for_each(|_| drop(scattered.splice(0, 0, "x", 0).unwrap()));

@@ -17,7 +17,7 @@ use shared::protocol::lib0::{Lib0Reader, write_byte_string, write_number};
 
 use super::content::{self, ItemContent};
 use super::parser::{BlockKind, Id, Update, UpdateBlock};
-use super::{BadUpdate, UpdateLimits};
+use super::{UpdateLimits, UpdateValidationError};
 
 /// Prefix that marks binary as wrapped content.
 pub(super) const MARK: &[u8] = b"\0wrapped\0";
@@ -28,7 +28,8 @@ const KEY: &str = "\0";
 /// Start of a JSON object with that key.
 const KEY_JSON: &str = "{\"\\u0000\":";
 
-/// Blocks whose wrapping depends on more than their content, identified by their first edits.
+/// Blocks for which the content alone does not determine how to wrap them. Each block is identified by the id
+/// of its first edit.
 #[derive(Debug, Default)]
 pub struct WrapExceptions {
     /// Blocks embedded in text that we edit.
@@ -62,7 +63,7 @@ pub fn wrap(update: &Update<'_>, bytes: &[u8], exceptions: &WrapExceptions) -> O
 }
 
 /// Converts an update from the merge engine to the form other clients expect.
-pub(crate) fn unwrap(bytes: Vec<u8>) -> Result<Vec<u8>, BadUpdate> {
+pub(crate) fn unwrap(bytes: Vec<u8>) -> Result<Vec<u8>, UpdateValidationError> {
     let update = Update::parse(&bytes, UpdateLimits::DOCUMENT)?;
     if update.is_exact() {
         return Ok(bytes);
@@ -84,7 +85,7 @@ fn wrap_block(
     bytes: &[u8],
     in_text: bool,
     out: &mut Vec<u8>,
-) -> Result<u64, BadUpdate> {
+) -> Result<u64, UpdateValidationError> {
     let (info, place, mut reader) = parts(block, bytes);
     let kind = info & content::KIND;
     match kind {
@@ -144,7 +145,11 @@ fn write_continuation_header(block: &UpdateBlock<'_>, clock: u32, info: u8, kind
     }
 }
 
-fn unwrap_block(block: &UpdateBlock<'_>, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), BadUpdate> {
+fn unwrap_block(
+    block: &UpdateBlock<'_>,
+    bytes: &[u8],
+    out: &mut Vec<u8>,
+) -> Result<(), UpdateValidationError> {
     let (info, place, mut reader) = parts(block, bytes);
     let as_it_is = |out: &mut Vec<u8>| out.extend_from_slice(&bytes[block.bytes.clone()]);
     let held = match info & content::KIND {
@@ -201,10 +206,11 @@ fn wrap_json(text: &str) -> String {
     serde_json::json!({ KEY: text }).to_string()
 }
 
-fn unwrap_json(json: &str) -> Result<Option<String>, BadUpdate> {
+fn unwrap_json(json: &str) -> Result<Option<String>, UpdateValidationError> {
     if !json.starts_with(KEY_JSON) {
         return Ok(None);
     }
-    let mut object: BTreeMap<String, String> = serde_json::from_str(json).map_err(|_| BadUpdate::Json)?;
+    let mut object: BTreeMap<String, String> =
+        serde_json::from_str(json).map_err(|_| UpdateValidationError::Json)?;
     Ok(object.remove(KEY))
 }

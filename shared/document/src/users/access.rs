@@ -26,7 +26,7 @@ pub struct Access {
     /// The user's id, if they are a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member: Option<String>,
-    /// True if the service has members and the user can view them.
+    /// True if the service has a member list and the user can view it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub team: bool,
 }
@@ -35,13 +35,13 @@ pub struct Access {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum AccessRole {
-    /// View documents and see who is online.
+    /// Can view documents and see who is online.
     Read,
-    /// Also comment and suggest changes.
+    /// Can also comment and suggest changes.
     Comment,
-    /// Also edit, create and rename them, and accept or reject suggestions.
+    /// Can also edit, create and rename documents, and accept or reject suggestions.
     Write,
-    /// Also delete them and create links.
+    /// Can also delete documents and create share links.
     Admin,
 }
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The user or API client that sent an edit. None of this comes from the edit itself.
+/// The user or API client that sent an edit. None of the fields are taken from the edit itself.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 pub struct Author {
     /// The token's `sub` claim.
@@ -29,7 +29,7 @@ impl Author {
             && (self.id.is_some() || self.link.is_some() || self.name == other.name)
     }
 
-    /// Serializes to JSON. A completely unknown author encodes as no bytes.
+    /// Serializes to JSON. Returns an empty buffer if nothing is known about the author.
     pub fn encode(&self) -> Vec<u8> {
         if *self == Author::default() { Vec::new() } else { serde_json::to_vec(self).unwrap_or_default() }
     }

@@ -13,7 +13,7 @@ pub const NAME_CHARS_MAX: usize = 64;
 /// Maximum length of a device id.
 const DEVICE_BYTES_MAX: usize = 64;
 
-/// The first administrator's name until they enter their own.
+/// Placeholder name for the first administrator, used until they enter a name.
 pub const PLACEHOLDER_NAME: &str = "Administrator";
 
 /// A user as shown to other collaborators.

@@ -1,8 +1,8 @@
 //! Assigns a distinct color to each collaborator in a document.
 //!
-//! Each user requests a color in their awareness state. The default is derived from the name, so two users
-//! can collide. Resolving that takes no messages: the desktop and web apps use the same rule, so clients that
-//! show the same users show the same colors.
+//! Each user requests a color in their awareness state. The default is derived from the user's name, so two
+//! users may request the same color. Collisions are resolved without extra messages: the desktop and web apps
+//! use the same algorithm, so clients with the same set of users assign the same colors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,8 +25,8 @@ pub fn assign_distinct_colors(mut people: Vec<(ClientId, &mut Collaborator)>) {
     }
 }
 
-/// The requested color, or the next free one in the palette. Prefers unrequested colors so that no one else
-/// has to change.
+/// Returns the requested color, or the next free color in the palette. Prefers colors that nobody requested,
+/// so other users keep theirs.
 fn color_for(person: &Collaborator, taken: &BTreeSet<String>, said: &BTreeSet<String>) -> String {
     if !taken.contains(&person.color) {
         return person.color.clone();

@@ -33,7 +33,7 @@ pub enum MemberState {
     Active,
     /// An API client with a single token.
     Program,
-    /// No longer has access, but is still named on their documents.
+    /// A former member, who has no access but whose name still appears on their documents.
     Removed,
 }
 
@@ -47,7 +47,7 @@ pub struct AuditEntry {
     pub time: u64,
     /// The action performed.
     pub action: AuditAction,
-    /// The user or API client that performed it.
+    /// The user or API client that performed the action.
     pub by: Author,
     /// The request's source address. Behind a proxy, the forwarded address comes first.
     pub from: String,

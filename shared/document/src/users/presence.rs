@@ -47,7 +47,7 @@ pub struct TextCursor {
     pub head: Anchor,
 }
 
-/// A selection in a sheet. Stored as ids, so it follows its cells.
+/// A selection in a sheet. Stored as row and column ids, so it stays on the same cells when they move.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SheetCursor {
     /// Sheet id.

@@ -1,8 +1,8 @@
 //! Comment anchors: a thread's target and its current location.
 //!
-//! Relative positions track text through edits, but lose it when it is deleted and reinserted by undo, a
-//! version restore, or cut and paste. The quote is then used to find it. The web app implements the same rule
-//! in `doc-service/web/src/comments/anchor.ts`.
+//! Relative positions track text through edits, but break when the text is deleted and reinserted by undo, a
+//! version restore, or cut and paste. In that case the anchor is resolved by searching for the quoted text.
+//! The web app implements the same algorithm in `doc-service/web/src/comments/anchor.ts`.
 
 use std::cell::OnceCell;
 use std::ops::Range;
@@ -31,7 +31,7 @@ pub enum CommentAnchor {
 /// A range in a text document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TextAnchor {
-    /// The quoted text when the thread was created.
+    /// The quoted text as it was when the thread was created.
     pub quote: String,
     /// The text before the quote.
     pub before: String,
@@ -117,13 +117,13 @@ impl<'d> Locator<'d> {
         })
     }
 
-    /// Returns an anchor's range, or `None` if its text is gone.
+    /// Returns an anchor's range, or `None` if the anchored text no longer exists.
     pub fn range(&self, anchor: &TextAnchor) -> Option<Range<usize>> {
         let followed = self.document.position(&anchor.start).zip(self.document.position(&anchor.end));
         self.range_from(anchor, followed.map(|(start, end)| start..end.max(start)))
     }
 
-    /// Returns the location for the range an anchor resolved to.
+    /// Converts an anchor's resolved range to a [`CommentLocation`].
     pub fn location(&self, anchor: &TextAnchor, range: Range<usize>) -> CommentLocation {
         let changed = !anchor.matches_at(self.document.visible(), &range);
         CommentLocation::Text { at: range.start, length: range.len(), changed }
@@ -138,8 +138,8 @@ impl<'d> Locator<'d> {
         let (text, TextAnchor { quote, before, after, unique, .. }) = (self.document.visible(), anchor);
         let length = quote.chars().count();
         if let Some(range) = followed {
-            // Undo reinserts the characters next to the deleted ones. In "the the", the adjacent match is a
-            // different word.
+            // Undo reinserts text right next to the deleted characters. With a repeated word, as in "the
+            // the", an adjacent match is the other occurrence rather than the restored text.
             let is_doubled = before.ends_with(quote) || after.starts_with(quote);
             if range.len() < length && !is_doubled {
                 let first = range.end.saturating_sub(length);

@@ -12,8 +12,8 @@ const ID_BYTES_MAX: usize = 64;
 /// A request to change a document's comments.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CommentCommand {
-    /// A client-chosen id of letters, digits, `-` and `_`. The command runs only once, however often it is
-    /// resent with this id. Also used as the id of a new comment.
+    /// A client-chosen id consisting of letters, digits, `-` and `_`. Resending a command with the same id
+    /// does not run it again. Also used as the id of a new comment.
     pub id: Option<String>,
     /// The sender's name. Only used if the token has none.
     pub name: Option<String>,
@@ -27,8 +27,8 @@ pub struct CommentCommand {
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum CommentAction {
-    /// Starts a thread on the text to `find` (which must occur exactly once), a `cell` such as `Sheet2!B7`,
-    /// or an `anchor`. In a text document it can include a replacement `suggestion`.
+    /// Starts a thread. The target is given by `find` (text that must occur exactly once), `cell` (such as
+    /// `Sheet2!B7`) or `anchor`. In a text document, `suggestion` can propose replacement text.
     Add {
         #[serde(default)]
         text: String,
@@ -58,11 +58,11 @@ pub enum CommentAction {
 pub struct Commenter {
     /// The user.
     pub author: Author,
-    /// Their role in the document.
+    /// The sender's role in the document.
     pub role: AccessRole,
     /// Timestamp in Unix milliseconds.
     pub time: u64,
-    /// The members their comment [mentions](find_mentions).
+    /// The members [mentioned](find_mentions) in the comment.
     pub mentions: Vec<Author>,
 }
 
@@ -111,9 +111,9 @@ impl CommentAction {
         }
     }
 
-    /// Applies the command with this id and returns the updated thread, or `None` if it was deleted. `known`
-    /// is its previous state. The caller resolves `find` and `cell` to an anchor, and applies a suggestion's
-    /// edit.
+    /// Applies the command with the given id and returns the updated thread, or `None` if the thread was
+    /// deleted. `known` is the thread's previous state. The caller must resolve `find` and `cell` to an
+    /// anchor, and apply any suggested edit.
     ///
     /// # Errors
     ///

@@ -4,8 +4,8 @@
 //!
 //! # Layout
 //!
-//! - `anchor`: a thread's target and its current location. `anchors.tsv` tests both this and the web app's
-//!   version.
+//! - `anchor`: a thread's target and its current location. The test cases in `anchors.tsv` are shared with
+//!   the web app's implementation.
 //! - `command`: comment commands and their permission checks.
 
 mod anchor;
@@ -40,7 +40,7 @@ pub struct Thread {
     /// Current location of the anchored text or cell. Absent if it was deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub place: Option<CommentLocation>,
-    /// True if the thread is waiting on the requesting user.
+    /// True if the thread is awaiting a response from the requesting user.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub for_me: bool,
 }
@@ -84,16 +84,16 @@ pub struct Comment {
 /// The threads of a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ThreadList {
-    /// Changes whenever any thread does.
+    /// A revision id that changes whenever any thread is modified.
     pub revision: String,
-    /// The threads, oldest first. Omitted if the request specified this revision.
+    /// The threads, oldest first. Omitted if the revision in the request is still current.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threads: Option<Vec<Thread>>,
 }
 
 /// The outcome of a command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ChangedThread {
+pub struct ThreadUpdate {
     /// The updated thread, or `null` if it was deleted.
     pub thread: Option<Thread>,
 }
@@ -106,8 +106,9 @@ impl Comment {
 }
 
 impl Thread {
-    /// Returns the ids of the users the thread is waiting on, possibly with duplicates. An open thread waits
-    /// on the document owner, its participants and anyone they mention, except the last commenter.
+    /// Returns the ids of the users who are expected to respond, possibly with duplicates. For an open
+    /// thread, these are the document owner, the thread's participants and any mentioned users, excluding the
+    /// last commenter.
     pub fn waiting_on<'t>(&'t self, owner: Option<&'t str>) -> impl Iterator<Item = &'t str> {
         let last = self.comments.last().and_then(|last| last.author.id.as_deref());
         let people = self.comments.iter().flat_map(|it| it.mentions.iter().chain([&it.author]));
@@ -126,7 +127,8 @@ impl Thread {
         Thread { for_me, ..self }
     }
 
-    /// Deleting the first comment deletes the thread, so it is kept once others have replied.
+    /// Deleting the first comment deletes the whole thread, so that comment is protected once other users
+    /// have replied.
     fn may_delete(&self, at: usize, person: &Author, role: AccessRole) -> bool {
         let mut going = self.comments.iter().enumerate().filter(|(other, _)| at == 0 || *other == at);
         role == AccessRole::Admin

@@ -41,8 +41,8 @@ impl Fixture {
     }
 }
 
-/// Sends a replica its missing edits, as after a reconnect. Such an update no longer includes overwritten
-/// values.
+/// Sends a replica the edits it is missing, simulating a reconnect. The update omits values that have since
+/// been overwritten.
 fn send(users: &mut [Fixture], from: usize, to: usize) {
     let known = users[to].document.document().state_vector();
     let update = users[from].document.document().encode_since(&known).unwrap();
@@ -62,7 +62,8 @@ fn ana_and_ben() -> [Fixture; 2] {
     [ana, ben]
 }
 
-/// Commands that remove B2, each with what it deletes and what it leaves in the cell.
+/// Commands that remove the value in B2, each with the part of the sheet it deletes and the resulting cell
+/// content.
 fn conflicting_commands() -> [(Value, Option<DeletedPart>, &'static str); 4] {
     [
         (json!({"do": "paste", "range": "B2", "text": "7"}), None, "7"),
@@ -220,10 +221,10 @@ fn random_command(random: &mut TestRng, user: &Fixture, value: &str) -> Value {
     }
 }
 
-/// Every value is unique. The oracle drops one only when a user's own command removes it from their screen.
-/// All others must end up in a cell or a conflict.
+/// Every entered value is unique. A value may only be discarded when a user's own command removes it from
+/// that user's replica. Every other value must end up in a cell or a conflict.
 #[test]
-fn no_value_is_silently_lost() {
+fn values_are_never_silently_lost() {
     let mut first =
         Fixture::with_rows(&String::from_iter((0..ROWS).map(|row| format!("a{row}\tb{row}\tc{row}\n"))));
     first.run(json!({"do": "add_sheet"})).unwrap();

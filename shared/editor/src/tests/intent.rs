@@ -1,4 +1,4 @@
-//! Runs commands concurrently, and checks the result against the [intent oracle](crate::oracle).
+//! Runs commands concurrently and checks the result against the [test oracle](crate::oracle).
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -26,7 +26,7 @@ fn command_names() -> Vec<String> {
     names
 }
 
-/// Returns one round for each seed.
+/// Generates one test round per seed.
 fn rounds_from(first_seed: u64) -> impl Iterator<Item = Round> {
     let states = [PriceListKind::Plain, PriceListKind::Table, PriceListKind::Table].map(|list| {
         let mut creator = ListEditor::new(list, 0, SheetDocument::new(7).unwrap(), |_| 0);
@@ -80,7 +80,7 @@ impl Round {
             self.editors[user].undo();
             self.synchronize();
         }
-        // The list must still be able to grow.
+        // Check that rows can still be added to the list.
         self.editors[2].perform("append_rows");
         self.synchronize();
     }

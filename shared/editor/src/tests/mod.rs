@@ -1,4 +1,4 @@
-//! Tests the command JSON, and rules on which the desktop and web apps once disagreed.
+//! Tests the JSON command format, and behavior that used to differ between the desktop and web apps.
 
 mod conflicts;
 mod intent;
@@ -197,7 +197,7 @@ fn formula_refers_to_the_cells_its_author_saw() {
     apply(&mut fixture.document, &Values::default(), &mut fixture.user, sum).unwrap();
     assert_eq!(fixture.input_text("A5"), "=SUM(A2:A4)");
 
-    // A restarted service still recognizes the layouts its browsers saw.
+    // After a restart, the service still recognizes the layout versions held by its web clients.
     let loaded = SheetDocument::load(8, &fixture.document.document().snapshot().unwrap()).unwrap();
     assert_eq!(loaded.workbook().layout_id(), fixture.document.workbook().layout_id());
 }
@@ -238,7 +238,7 @@ fn total_expands_to_include_value_entered_above_it() {
     for command in [
         json!({"do": "type", "at": "A4", "text": "40"}),
         json!({"do": "paste", "range": "A4", "text": "40.0"}),
-        // This one moves the cell that is cut below.
+        // This command moves the cell that is cut later in the test.
         json!({"do": "paste", "range": "A4", "text": "40"}),
         json!({"do": "set_values", "range": "A4", "values": [[40]]}),
         json!({"do": "set_values", "range": "A4", "values": [["40"]]}),
@@ -260,7 +260,7 @@ fn total_expands_to_include_value_entered_above_it() {
 }
 
 #[test]
-fn draft_range_follows_cells_moved_by_others() {
+fn draft_formula_tracks_cells_moved_by_other_users() {
     for (axis, cells) in [("rows", ["A2", "A3", "A4"]), ("cols", ["B1", "C1", "D1"])] {
         let mut fixture = Fixture::with_rows("x");
         let home = fixture.sheet().id().clone();

@@ -12,11 +12,11 @@ use super::styles::{Styles, points};
 use crate::FileError;
 use crate::arrays::ArrayFormulas;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, number};
 use crate::xlsx::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS};
 
-/// Maximum number of repeated rows or columns to honor. A longer run just pads the sheet to its end.
+/// Maximum repeat count applied to a row or column. Longer runs are just padding up to the end of the sheet.
 const REPEATED_MAX: usize = 200;
 
 /// A sheet without its cells, plus its array formulas.
@@ -85,7 +85,7 @@ pub(super) fn read(
                     .ok()
             };
             let [row, col] = ["Vertical", "Horizontal"].map(|side| frozen(side).unwrap_or(0));
-            losses.add(Lost::FrozenPanes, usize::from(row.max(col) > FROZEN_LINES_MAX));
+            losses.add(LossKind::FrozenPanes, usize::from(row.max(col) > FROZEN_LINES_MAX));
             sheet.frozen =
                 if row.max(col) > FROZEN_LINES_MAX { Position::default() } else { Position { row, col } };
             sheet.properties.hides_grid = item("ShowGrid") == Some("false");
@@ -166,7 +166,7 @@ impl Reader<'_> {
         });
         if let Some(link) = cell.find_all("a").first().and_then(|link| link.attribute("href")) {
             let link = if link.starts_with('#') { link.replacen('.', "!", 1) } else { link };
-            self.losses.add(Lost::Links, usize::from(!is_link(&link)));
+            self.losses.add(LossKind::Links, usize::from(!is_link(&link)));
             self.styles
                 .push(Style { link: Some(link).filter(|link| is_link(link)), ..self.styles[place].clone() });
             place = self.styles.len() - 1;
@@ -188,7 +188,7 @@ impl Reader<'_> {
     fn read_cell(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
         let (sheet, arrays) = &mut self.layout;
         let has_spans = cell.children.iter().any(|line| line.child("span").is_some());
-        self.losses.add(Lost::RichTexts, usize::from(has_spans));
+        self.losses.add(LossKind::RichTexts, usize::from(has_spans));
         let span = |rows, cols| {
             let last =
                 |first: usize, name, axis: Axis| (first + repeat_count(cell, name)).min(axis.count()) - 1;
@@ -202,7 +202,7 @@ impl Reader<'_> {
         }
         match span("number-rows-spanned", "number-columns-spanned") {
             merged if merged.cells() > MERGED_CELLS_MAX || sheet.merges.len() >= FILE_MERGES_MAX => {
-                self.losses.add(Lost::Merges, usize::from(merged.cells() > 1))
+                self.losses.add(LossKind::Merges, usize::from(merged.cells() > 1))
             }
             merged => sheet.merges.extend((merged.cells() > 1).then_some(merged)),
         }
@@ -213,7 +213,7 @@ impl Reader<'_> {
                 .map(|line| line.text.clone() + &line.joined_text("span"))
                 .collect();
             let text = lines.join("\n");
-            self.losses.add(Lost::LongTexts, usize::from(text.len() > NOTE_BYTES_MAX));
+            self.losses.add(LossKind::LongTexts, usize::from(text.len() > NOTE_BYTES_MAX));
             sheet.notes.push(ImportedNote {
                 at,
                 author: note.joined_text("creator"),

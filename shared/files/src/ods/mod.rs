@@ -1,5 +1,5 @@
-//! OpenDocument spreadsheets as written by LibreOffice (ODF 1.2). calamine reads values and formulas,
-//! `styles` styles, `names` defined names, and `layout` the rest.
+//! Reads OpenDocument spreadsheets as written by LibreOffice (ODF 1.2). calamine reads the values and
+//! formulas, `styles` reads the styles, `names` reads the defined names, and `layout` reads everything else.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::Cursor;
@@ -9,7 +9,7 @@ use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, 
 use rustidocs_sheet::{CellInput, Locale, Position, Style};
 
 use super::cached_values::replace_with_value;
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 use super::package::{Package, attribute, damaged, flag};
 use super::xlsx::formula::{add_implicit_intersection, range_names};
 use super::xlsx::scope::WorkbookScope;
@@ -23,12 +23,12 @@ mod tests;
 
 /// Reads a file.
 pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
-    // Checks the size.
+    // Opening the package checks its unpacked size.
     let mut package = Package::open(file)?;
     let (mut book, mut losses) = (ImportedWorkbook::default(), Losses::default());
-    losses.add(Lost::Pictures, package.count("Pictures/"));
+    losses.add(LossKind::Pictures, package.count("Pictures/"));
     losses.add(
-        Lost::Charts,
+        LossKind::Charts,
         package.paths("Object ").iter().filter(|path| path.ends_with("/content.xml")).count(),
     );
     count_losses(&mut package, &mut losses)?;
@@ -38,7 +38,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     let (names, others) = scope.define(names::read(&mut package, &mut losses)?);
     let ranges = range_names(&names);
     book.names = names;
-    losses.add(Lost::Names, others);
+    losses.add(LossKind::Names, others);
     for (sheet, number) in workbook.sheets_metadata().to_vec().into_iter().zip(0..) {
         let values = workbook.worksheet_range(&sheet.name).map_err(to_file_error)?;
         let formulas = workbook.worksheet_formula(&sheet.name).map_err(to_file_error)?;
@@ -88,28 +88,28 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     Ok((book, losses))
 }
 
-/// Counts the non-value features that are not preserved.
+/// Counts the features, other than cell values, that are lost on import.
 fn count_losses(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
     package.visit_elements("content.xml", |element| {
         match element.local_name().as_ref() {
-            "conditional-format" => losses.add(Lost::ConditionalFormats, 1),
-            "content-validation" => losses.add(Lost::InputRules, 1),
-            "table-row-group" | "table-column-group" => losses.add(Lost::Groups, 1),
-            "database-range" if flag(element, "display-filter-buttons") => losses.add(Lost::Filters, 1),
-            "table" if flag(element, "protected") => losses.add(Lost::Protection, 1),
-            "sparkline" => losses.add(Lost::Sparklines, 1),
-            "table-header-rows" | "table-header-columns" => losses.add(Lost::PageDetails, 1),
+            "conditional-format" => losses.add(LossKind::ConditionalFormats, 1),
+            "content-validation" => losses.add(LossKind::InputRules, 1),
+            "table-row-group" | "table-column-group" => losses.add(LossKind::Groups, 1),
+            "database-range" if flag(element, "display-filter-buttons") => losses.add(LossKind::Filters, 1),
+            "table" if flag(element, "protected") => losses.add(LossKind::Protection, 1),
+            "sparkline" => losses.add(LossKind::Sparklines, 1),
+            "table-header-rows" | "table-header-columns" => losses.add(LossKind::PageDetails, 1),
             "table-row-properties" | "table-column-properties"
                 if attribute(element, "break-before").is_some_and(|it| it == "page") =>
             {
-                losses.add(Lost::PageDetails, 1)
+                losses.add(LossKind::PageDetails, 1)
             }
             "table-cell-properties" if attribute(element, "rotation-angle").is_some_and(|it| it != "0") => {
-                losses.add(Lost::CellDetails, 1)
+                losses.add(LossKind::CellDetails, 1)
             }
-            "filter" => losses.add(Lost::Filters, 1),
-            "custom-shape" | "text-box" | "control" | "line" => losses.add(Lost::Shapes, 1),
-            "data-pilot-table" => losses.add(Lost::PivotTables, 1),
+            "filter" => losses.add(LossKind::Filters, 1),
+            "custom-shape" | "text-box" | "control" | "line" => losses.add(LossKind::Shapes, 1),
+            "data-pilot-table" => losses.add(LossKind::PivotTables, 1),
             _ => {}
         }
         Ok(())

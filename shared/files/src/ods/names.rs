@@ -9,10 +9,11 @@ use rustidocs_sheet::{Axis, Position};
 
 use super::{convert_formula, reference};
 use crate::FileError;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, attribute};
 
-/// Reads the names in xlsx form: each with its sheet, if any, and its formula.
+/// Reads the defined names and converts them to xlsx form. Each entry includes the name's sheet scope, if
+/// any, and its formula.
 pub(super) fn read(
     package: &mut Package<'_>,
     losses: &mut Losses,
@@ -45,7 +46,7 @@ pub(super) fn read(
             // Left over from an xlsx file. The sheet itself defines the print area.
             Some((name, _)) if name == "_xlnm.Print_Area" => {}
             Some((name, formula)) => names.push((name, sheet, formula)),
-            None => losses.add(Lost::Names, 1),
+            None => losses.add(LossKind::Names, 1),
         }
         Ok(())
     })?;

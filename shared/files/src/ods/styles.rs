@@ -8,7 +8,7 @@ use rustidocs_sheet::{Locale, Style};
 
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, number};
 use crate::xlsx::normalize_font;
 
@@ -63,7 +63,7 @@ impl Styles {
         let is_shown = |part: &Element| {
             !part.children.is_empty() && part.attribute("display").is_none_or(|it| it != "false")
         };
-        losses.add(Lost::Headers, usize::from(master.children.iter().any(is_shown)));
+        losses.add(LossKind::Headers, usize::from(master.children.iter().any(is_shown)));
         let layout =
             self.pages.get(&master.attribute("page-layout-name")?)?.child("page-layout-properties")?;
         let length = |name: &str| points(&layout.attribute(name)?);
@@ -73,7 +73,7 @@ impl Styles {
         let margins: Vec<f64> = ["left", "right", "top", "bottom"].into_iter().filter_map(inches).collect();
         let scale = layout.attribute("scale-to").and_then(|it| it.trim_end_matches('%').parse().ok());
         losses.add(
-            Lost::PageDetails,
+            LossKind::PageDetails,
             usize::from(
                 ["scale-to-pages", "table-centering"].iter().any(|name| layout.attribute(name).is_some()),
             ),
@@ -152,7 +152,7 @@ impl Styles {
         }
     }
 
-    /// Returns a number format's code. Sections for other signs are stored as separate styles.
+    /// Returns a number format's code. ODF stores each sign-specific section of a format as a separate style.
     fn format_code(&self, name: &str) -> Option<String> {
         let style = self.all.get(name)?;
         if style.name() == "date-style"
@@ -247,7 +247,8 @@ fn section(style: &Element) -> String {
     style.children.iter().map(part).collect()
 }
 
-/// Returns the code for the integer digits, including embedded text. `fixed` digits are always shown.
+/// Returns the format code for the integer part, including embedded text. `fixed` is the minimum number of
+/// digits shown.
 fn digits(part: &Element, fixed: usize) -> String {
     let text = |it: &Element| {
         Some((number::<u8>(&it.start, "position")?.into(), format!("\"{}\"", it.text.replace('"', ""))))

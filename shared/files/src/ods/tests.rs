@@ -5,7 +5,7 @@ use rustidocs_runtime::testing::{TestDir, office};
 
 use super::convert_formula;
 use crate::formatting_tests::rendered;
-use crate::losses::Lost;
+use crate::losses::LossKind;
 use crate::tests::{document, range};
 
 const CODES: [&str; 14] = [
@@ -61,7 +61,10 @@ fn ods_import_matches_xlsx_import() {
     });
     assert_eq!(differences.collect::<Vec<_>>(), []);
     assert_eq!(["D1", "D2"].map(|name| rendered(&ours, name).text), ["19", "20"]);
-    assert_eq!([Lost::Formulas, Lost::Names, Lost::Headers].map(|what| losses.count(what)), [0, 0, 1]);
+    assert_eq!(
+        [LossKind::Formulas, LossKind::Names, LossKind::Headers].map(|what| losses.count(what)),
+        [0, 0, 1]
+    );
     let [sheet, original] = [&ours, &original].map(|it| &it.workbook().sheets()[0]);
     assert_eq!(sheet.properties().page, original.properties().page);
     assert_eq!(ours.workbook().range_by_name_prefix(sheet, "Print_Area"), Some(range("A1", "C10")));

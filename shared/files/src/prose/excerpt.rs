@@ -11,11 +11,11 @@ pub struct Excerpt {
     pub range: String,
     /// Up to 100 rows of up to 26 cells.
     pub rows: Vec<Vec<ExcerptCell>>,
-    /// True if the range has more rows or columns.
+    /// True if rows or columns were omitted because the range is too large.
     pub is_cut: bool,
 }
 
-/// A cell in an excerpt.
+/// A cell in an embedded range.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct ExcerptCell {
     /// The formatted value.

@@ -1,5 +1,5 @@
-//! A document in word processor form: a flat sequence of paragraphs and tables. Lists and quotes are just
-//! paragraph properties.
+//! A document modeled as in a word processor: a flat sequence of paragraphs and tables. Lists and quotes are
+//! represented as paragraph properties.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ pub enum FlowBlock {
 /// A paragraph.
 #[derive(Debug, Clone, Default)]
 pub struct Paragraph {
-    /// Its role.
+    /// The paragraph's role, such as body text or heading.
     pub style: ParagraphStyle,
     /// List nesting depth.
     pub lists: usize,
@@ -48,7 +48,7 @@ pub struct Paragraph {
     pub quotes: usize,
     /// The list marker, if this paragraph starts an item.
     pub marker: Option<Marker>,
-    /// Its content.
+    /// The paragraph's content.
     pub runs: Vec<FlowRun>,
 }
 
@@ -64,14 +64,14 @@ pub enum ParagraphStyle {
     Heading {
         /// From 1 to 6.
         level: usize,
-        /// Its index among the headings. Headings in footnotes have none.
+        /// The heading's index among all headings, or `None` for a heading in a footnote.
         index: Option<usize>,
     },
     /// A table of contents entry.
     Contents {
-        /// The level of its heading.
+        /// The level of the referenced heading.
         level: usize,
-        /// The index of its heading.
+        /// The index of the referenced heading.
         index: usize,
     },
 }
@@ -95,9 +95,9 @@ pub enum Marker {
 /// A uniformly formatted part of a paragraph.
 #[derive(Debug, Clone)]
 pub struct FlowRun {
-    /// Its content.
+    /// The run's content.
     pub content: Inline,
-    /// Its formatting.
+    /// The run's formatting.
     pub look: RunStyle,
 }
 
@@ -114,9 +114,9 @@ pub enum Inline {
     Note(usize),
     /// An image.
     Picture {
-        /// Its URL, for [`Text::image`](super::Text::picture).
+        /// The image URL, to be passed to [`Text::image`](super::Text::picture).
         address: String,
-        /// Its alt text.
+        /// The image's alt text.
         words: String,
     },
 }
@@ -231,7 +231,7 @@ impl Builder {
                 }
             }
             Tag::TableCell => {}
-            // An item's first block takes its marker, if it can have one.
+            // Attach the list marker to the item's first block, if that kind of block supports markers.
             Tag::Paragraph | Tag::Heading { .. } | Tag::BlockQuote(_) if self.runs.is_empty() => {
                 self.block(tag)
             }

@@ -51,12 +51,12 @@ pub use text::{EmbedContent, TextExport, TextFile};
 /// Maximum number of notes per archive.
 const NOTES_MAX: usize = 500;
 
-/// Maximum total bytes of text and images imported from or exported to one file. An image counts each time it
-/// is stored.
+/// Maximum total size in bytes of the text and images imported from or exported to one file. An image that is
+/// stored several times is counted each time.
 pub const CONTENT_BYTES_MAX: usize = 128 << 20;
 
-/// Maximum size in bytes of a document to print or export as HTML or docx. Parsing can take 100 times as much
-/// memory.
+/// Maximum size in bytes of a document to print or export as HTML or docx. Parsing can use 100 times the
+/// document's size in memory.
 const SOURCE_BYTES_MAX: usize = 4 << 20;
 
 /// Maximum number of distinct ranges and charts read for one file.

@@ -17,7 +17,7 @@ use super::{CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, content_too_large, doc
 use crate::FileError;
 use crate::extensions::{DELIMITED, DOCUMENTS, WORKBOOKS};
 use crate::import::{COMPOUND, is_binary};
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, resolve_path};
 
 /// The imported documents.
@@ -25,7 +25,7 @@ use crate::package::{Package, resolve_path};
 pub struct Notes {
     /// The documents, sorted by path.
     pub notes: Vec<Note>,
-    /// Every document's images and their data, by name.
+    /// The images used by the documents, with their data, keyed by name.
     #[serde(skip)]
     pub pictures: BTreeMap<String, (DocumentImage, Vec<u8>)>,
     /// Features that were not preserved.
@@ -35,13 +35,13 @@ pub struct Notes {
 /// An imported document.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Note {
-    /// Its file name. The extension is kept unless the document is Markdown.
+    /// The document's file name. The extension is kept unless the document is Markdown.
     pub title: String,
-    /// Its folder, such as `Notes/2026`. Empty for a single document.
+    /// The containing folder, such as `Notes/2026`. Empty when importing a single document.
     pub folder: String,
-    /// Its source.
+    /// The document's source text.
     pub text: String,
-    /// Names of the images it uses.
+    /// Names of the images used in the document.
     pub pictures: BTreeSet<String>,
 }
 
@@ -51,8 +51,8 @@ pub fn is_text(name: &str) -> bool {
     !ending.is_empty() && !WORKBOOKS.contains(&&*ending) && !DELIMITED.contains(&&*ending)
 }
 
-/// Pads pasted Markdown with the blank lines its blocks need. `before` and `after` are the surrounding text;
-/// two characters of each suffice.
+/// Adds the blank lines needed to separate pasted Markdown blocks from the surrounding text. `before` and
+/// `after` hold that text; only two characters of each are needed.
 pub fn pad_for_paste(markdown: &str, before: &str, after: &str) -> String {
     let markdown = markdown.trim_end();
     let is_words = matches!(Parser::new_ext(markdown, OPTIONS).into_offset_iter().next(),
@@ -68,7 +68,7 @@ pub fn pad_for_paste(markdown: &str, before: &str, after: &str) -> String {
     format!("{}{markdown}{}", missing(&mut before.chars().rev()), missing(&mut after.chars()))
 }
 
-/// Reads a file with this name, on this thread.
+/// Imports the named file on the current thread.
 pub(crate) fn read(file: &[u8], name: &str) -> Result<Notes, FileError> {
     let (mut reader, (stem, ending)) = (Reader::default(), split_extension(name));
     if ending == "zip" {
@@ -105,7 +105,7 @@ struct Reader<'f> {
     archive: Option<Package<'f>>,
     /// The paths of the archive's files.
     paths: BTreeSet<String>,
-    /// Archive files that notes reference, with their image names.
+    /// Maps each archive file referenced by a note to the name of the stored image.
     shown: BTreeMap<String, Option<String>>,
     /// Total bytes of text and images so far.
     bytes: usize,
@@ -120,7 +120,7 @@ impl<'f> Reader<'f> {
         let is_skipped_note = |path: &&String| {
             is_hidden(path) && !path.contains("__MACOSX") && DOCUMENTS.contains(&&*split_extension(path).1)
         };
-        self.read.losses.add(Lost::Files, archive.paths("").iter().filter(is_skipped_note).count());
+        self.read.losses.add(LossKind::Files, archive.paths("").iter().filter(is_skipped_note).count());
         self.archive = Some(archive);
         let notes: Vec<_> =
             self.paths.iter().filter(|it| DOCUMENTS.contains(&&*split_extension(it).1)).cloned().collect();
@@ -142,7 +142,7 @@ impl<'f> Reader<'f> {
             }
         }
         let others = self.paths.iter().filter(|it| !self.shown.contains_key(*it)).count();
-        self.read.losses.add(Lost::Files, others.saturating_sub(notes.len()));
+        self.read.losses.add(LossKind::Files, others.saturating_sub(notes.len()));
         Ok(self.read)
     }
 
@@ -170,8 +170,8 @@ impl<'f> Reader<'f> {
         Ok(self.read.notes.push_mut(Note { title, ..note }))
     }
 
-    /// Stores a document's images and rewrites their URLs to ours. Images come from its `docx` file, the
-    /// archive, or data URLs.
+    /// Stores a document's images and rewrites their URLs to point to the stored files. Images come from the
+    /// `docx` file, the archive, or data URLs.
     fn import_images(
         &mut self,
         source: &str,
@@ -189,7 +189,7 @@ impl<'f> Reader<'f> {
                 None => self.import_archive_image(folder, &address)?,
             };
             let name = name.filter(|name| note.pictures.len() < PICTURES_MAX || note.pictures.contains(name));
-            self.read.losses.add(Lost::Pictures, name.is_none().into());
+            self.read.losses.add(LossKind::Pictures, name.is_none().into());
             let new = match name {
                 Some(name) => {
                     if note.pictures.insert(name.clone()) {
@@ -235,7 +235,7 @@ impl<'f> Reader<'f> {
                     let file = address.split('#').next().unwrap_or_default();
                     let is_note = matches!(link_type, LinkType::WikiLink { .. })
                         || scheme(file).is_none() && DOCUMENTS.contains(&&*split_extension(file).1);
-                    self.read.losses.add(Lost::NoteLinks, is_note.into());
+                    self.read.losses.add(LossKind::NoteLinks, is_note.into());
                 }
                 _ => {}
             }

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::FileError;
 use crate::Format;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 
 /// The content of an [`Embed`].
 #[derive(Debug, Clone)]
@@ -34,22 +34,22 @@ pub struct TextExport {
     source: String,
     /// Images by URL.
     pub(super) pictures: BTreeMap<String, (DocumentImage, Vec<u8>)>,
-    /// Each range's table lines, and whether the range was truncated.
+    /// The Markdown table lines for each embedded range, and whether the range was truncated.
     tables: BTreeMap<String, (Vec<String>, bool)>,
     /// Each chart's image.
     charts: BTreeMap<String, Embed>,
-    /// Total size of the above in bytes.
+    /// Total size in bytes of the embedded content.
     bytes: usize,
 }
 
 /// An exported text document.
 #[derive(Debug, Clone)]
 pub struct TextFile {
-    /// Its content.
+    /// The file contents.
     pub bytes: Vec<u8>,
     /// Suggested file name, including the extension.
     pub name: String,
-    /// Its media type.
+    /// The file's media type.
     pub content_type: &'static str,
     /// Features that were not preserved.
     pub losses: Losses,
@@ -178,7 +178,8 @@ impl TextExport {
         Ok(TextFile { bytes, name: self.file_name("zip"), content_type: "application/zip", losses })
     }
 
-    /// Returns Markdown that renders the document. Plain text and source code become a code block.
+    /// Returns the document as Markdown for rendering. Plain text and source code are wrapped in a code
+    /// block.
     fn expand(&self, losses: &mut Losses) -> Result<String, FileError> {
         check_length(&self.source)?;
         if self.has_embeds() {
@@ -217,7 +218,7 @@ impl TextExport {
             let table = self.tables.get(&embed.url());
             match (&embed, table.and_then(|lines| Some((lines, indent(&source[..range.start], &open)?)))) {
                 (Embed::Range { .. }, Some(((lines, is_cut), indent))) => {
-                    losses.add(Lost::CutRanges, (*is_cut).into());
+                    losses.add(LossKind::CutRanges, (*is_cut).into());
                     let (before, after) =
                         (source[copied..range.start].trim_end_matches(' '), &source[range.end..]);
                     let (gap, line) = (format!("\n{}\n{indent}", indent.trim_end()), format!("\n{indent}"));
@@ -230,14 +231,14 @@ impl TextExport {
                     copied = range.end;
                     check_length(&out)?;
                 }
-                (Embed::Range { .. }, None) => losses.add(Lost::Ranges, 1),
+                (Embed::Range { .. }, None) => losses.add(LossKind::Ranges, 1),
                 (Embed::Chart { .. }, _) if let Some(picture) = self.charts.get(&embed.url()) => {
                     out.extend([&source[copied..range.start], &picture.markdown(&words)]);
                     copied = range.end;
                 }
-                (Embed::Chart { .. }, _) => losses.add(Lost::Charts, 1),
+                (Embed::Chart { .. }, _) => losses.add(LossKind::Charts, 1),
                 (Embed::Picture(_), _) => {
-                    losses.add(Lost::Pictures, (!self.pictures.contains_key(&embed.url())).into());
+                    losses.add(LossKind::Pictures, (!self.pictures.contains_key(&embed.url())).into());
                 }
             }
         }
@@ -251,8 +252,8 @@ fn check_length(source: &str) -> Result<(), FileError> {
     if source.len() > SOURCE_BYTES_MAX { Err(too_long()) } else { Ok(()) }
 }
 
-/// Returns the line prefix for a table following `before` inside these open elements, or `None` if a table is
-/// not allowed there.
+/// Returns the line prefix for a table, given the preceding text (`before`) and the enclosing elements.
+/// Returns `None` if a table is not allowed at that position.
 fn indent(before: &str, open: &[TagEnd]) -> Option<String> {
     /// Maximum line prefix length in quotes and lists, in bytes.
     const INDENT_BYTES_MAX: usize = 64;

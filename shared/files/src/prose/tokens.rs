@@ -9,15 +9,16 @@ use rustidocs_markdown::{Embed, OPTIONS, parse};
 
 use super::is_safe_url;
 use super::text::TextExport;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 
-/// Maximum link URL length in bytes. A link definition could repeat a longer one until memory runs out.
+/// Maximum link URL length in bytes. Without a limit, repeated references to one long link definition could
+/// exhaust memory.
 const ADDRESS_BYTES_MAX: usize = 8 * 1024;
 
 /// An element of a parsed document.
 #[derive(Debug, Clone)]
 pub(super) enum MarkdownToken<'a> {
-    /// Never HTML, an image, a footnote or math. Its URLs are safe.
+    /// A parser event other than HTML, an image, a footnote or math. Any URLs in it are safe.
     Event(Event<'a>),
     /// The table of contents.
     Contents,
@@ -34,7 +35,7 @@ pub(super) enum MarkdownToken<'a> {
 pub(super) struct Heading {
     pub(super) level: usize,
     pub(super) words: String,
-    /// Its GitHub-style anchor: `First steps!` becomes `first-steps`.
+    /// The heading's GitHub-style anchor: `First steps!` becomes `first-steps`.
     pub(super) id: String,
 }
 
@@ -113,7 +114,8 @@ impl<'a> ParsedMarkdown<'a> {
                 // Markdown drops cells that have no header column.
                 Event::End(TagEnd::TableRow) => {
                     let rest = source.get(cell_end..range.end).unwrap_or_default();
-                    losses.add(Lost::Cells, rest.split('|').filter(|cell| !cell.trim().is_empty()).count());
+                    losses
+                        .add(LossKind::Cells, rest.split('|').filter(|cell| !cell.trim().is_empty()).count());
                     event
                 }
                 Event::Start(Tag::HtmlBlock) => Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)),
@@ -128,7 +130,8 @@ impl<'a> ParsedMarkdown<'a> {
         pieces
     }
 
-    /// Collects the headings and assigns their ids. The second of two duplicates gets the suffix `-1`.
+    /// Collects the headings and assigns their ids. If an id occurs twice, the suffix `-1` is added to the
+    /// second occurrence.
     fn assign_heading_ids(&mut self) {
         let (mut taken, mut start, mut words) = (BTreeMap::<String, usize>::new(), 0, String::new());
         for at in 0..self.body.len() {
@@ -205,7 +208,7 @@ fn push_image<'a>(
     }
     // Our own embeds have already been counted.
     let is_foreign = Embed::parse(&address).is_none();
-    losses.add(Lost::Pictures, is_foreign.into());
+    losses.add(LossKind::Pictures, is_foreign.into());
     if is_foreign && !is_in_link && is_allowed_link(&address) {
         let words = if words.is_empty() { address.clone() } else { words.into() };
         out.extend([

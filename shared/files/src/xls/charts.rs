@@ -41,9 +41,10 @@ struct Node<'r> {
     nested: &'r [Record<'r>],
 }
 
-/// Reads a chart's records after the first. Returns its xlsx part, which is empty for unsupported charts.
+/// Reads the records that follow a chart's first record. Returns the chart's xlsx part, which is empty if the
+/// chart is unsupported.
 pub(super) fn read<'r>(records: &mut impl Iterator<Item = Record<'r>>, globals: &Globals) -> String {
-    // It can contain nested charts.
+    // A chart can contain nested charts.
     let mut depth = 1;
     let own = records.take_while(|(kind, _)| {
         depth += i32::from(*kind == BOF) - i32::from(*kind == EOF);

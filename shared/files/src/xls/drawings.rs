@@ -6,7 +6,7 @@ use rustidocs_sheet::Axis;
 use super::parts::PackageBuilder;
 use super::records::{self, Fields, bits};
 use super::{Globals, styles};
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 
 // OfficeArt record types.
 const PICTURE_ENTRY: usize = 0xf007;
@@ -14,10 +14,10 @@ const SHAPE: usize = 0xf00a;
 const PROPERTIES: usize = 0xf00b;
 const ANCHOR: usize = 0xf010;
 
-/// The shape property holding its image index.
+/// Id of the shape property that holds the image index.
 const PICTURE_NUMBER: usize = 0x104;
 
-/// The shape property holding flags, and the flags that hide the shape.
+/// Id of the shape property that holds the flags, and the flag values that mark a shape as hidden.
 const FLAGS: usize = 0x3bf;
 const HIDDEN: usize = 0x2_0002;
 
@@ -48,17 +48,17 @@ pub(super) struct Drawings {
 struct Object {
     kind: usize,
     id: usize,
-    /// Two corners, each a column, an offset in 1/1024 of its width, a row, and an offset in 1/256 of its
-    /// height. Absent for group members.
+    /// The object's two corners. Each consists of a column, an offset in 1/1024 of the column width, a row,
+    /// and an offset in 1/256 of the row height. `None` for objects inside a group.
     corners: Option<[[usize; 4]; 2]>,
     /// One-based image index.
     picture: usize,
     text: String,
     is_centered: bool,
     is_hidden: bool,
-    /// Font size of its first characters, in twips.
+    /// Font size at the start of the object's text, in twips.
     font_size: Option<usize>,
-    /// The xlsx part for its chart.
+    /// The xlsx part for the object's chart.
     chart: String,
 }
 
@@ -147,8 +147,8 @@ impl Drawings {
         self.objects.iter().find(|object| object.id == id).map(|object| &*object.text)
     }
 
-    /// Adds the parts for the sheet at this index and returns the path of the part that lists them. `points`
-    /// returns a row or column size.
+    /// Adds the drawing parts for the sheet at the given index, and returns the path of the part that lists
+    /// the objects. `points` returns the size of a row or column.
     pub(super) fn write(
         &self,
         sheet: usize,
@@ -173,10 +173,10 @@ impl Drawings {
                     format!("<pic><blip embed='{id}'/></pic>")
                 }
                 RECTANGLE | TEXT_BOX if !object.text.is_empty() => {
-                    losses.add(Lost::TextLooks, 1);
+                    losses.add(LossKind::TextLooks, 1);
                     object.text_box()
                 }
-                // The xlsx reader counts it as a lost shape.
+                // The xlsx reader reports this object as an unsupported shape.
                 _ => String::new(),
             };
             let corners: String =

@@ -22,24 +22,24 @@ const OPERATORS: [&str; 15] = ["+", "-", "*", "/", "^", "&", "<", "<=", "=", ">=
 /// Index of the function whose first argument names the actual function.
 const BY_NAME: usize = 255;
 
-/// Prefix for a reference to another file. The brackets make the cell keep its cached value.
+/// Prefix for a reference to another file. The brackets cause the importer to use the cell's cached value.
 const OTHER_FILE: &str = "[other file]";
 
-/// Similar placeholder for a formula with an unknown token.
+/// Placeholder for a formula with an unknown token. Works like `OTHER_FILE`.
 const UNREADABLE: &str = "[unreadable]";
 
 static BY_NUMBER: LazyLock<BTreeMap<usize, &Function>> = LazyLock::new(|| {
     FUNCTIONS.iter().filter_map(|function| Some((function.xls_number?, function))).collect()
 });
 
-/// A formula's owner, which determines how rows and columns without `$` are interpreted.
+/// Where a formula is defined, which determines how relative references (without `$`) are interpreted.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum FormulaOwner {
-    /// A single cell: they are positions.
+    /// A single cell. Relative references are stored as positions.
     Cell,
-    /// Several cells: they are offsets from this one.
+    /// A shared formula. Relative references are stored as offsets from the given cell.
     Shared(Position),
-    /// A defined name: they are offsets from the cell that uses it.
+    /// A defined name. Relative references are stored as offsets from the cell that uses the name.
     Name,
 }
 
@@ -92,7 +92,7 @@ impl Decoder<'_> {
             0x22 => self.tokens.byte().and_then(|count| self.call(Some(count)))?,
             0x23 => self.tokens.words().and_then(|[name, _]| self.name(name))?,
             0x24 | 0x25 => self.reference(token == 0x25, FormulaOwner::Cell)?,
-            // These four introduce a computed range, whose tokens follow.
+            // These four tokens introduce a computed range, whose own tokens follow.
             0x26 => return self.extra.ranges().and(self.tokens.skip(6)).map(drop),
             0x27 | 0x28 => return self.tokens.skip(6).map(drop),
             0x29 => return self.tokens.skip(2).map(drop),
@@ -151,7 +151,8 @@ impl Decoder<'_> {
         Some(out + &name.name)
     }
 
-    /// Reads a name from another sheet, file or add-in. `EDATE` and `XIRR` used to be such names.
+    /// Reads an external name from another sheet, file or add-in. `EDATE` and `XIRR` used to be stored as
+    /// external names.
     fn external_name(&mut self) -> Option<String> {
         let [link, number, _] = self.tokens.words()?;
         let book = self.globals.books.get(self.globals.links.get(link)?[0])?;
@@ -203,7 +204,8 @@ fn corner(row: usize, col: usize, owner: FormulaOwner) -> Corner {
         let absolute = bits(col, flag, 1) == 0;
         let position = match owner {
             _ if absolute => stored,
-            // Negative offsets wrap around the sheet edge, and our sheets are larger.
+            // Negative offsets wrap around the edge of the sheet, so they must be adjusted for our larger
+            // sheet size.
             FormulaOwner::Name if stored >= theirs / 2 => stored + ours - theirs,
             _ => (stored + from) % theirs,
         };

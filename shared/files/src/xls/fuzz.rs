@@ -5,8 +5,8 @@ use rustidocs_sheet::Locale;
 
 use super::{BoundSheet, read_globals, read_sheets};
 
-/// Reads arbitrary bytes as the record stream of an xls file, which must never panic. Returns true if they
-/// were accepted.
+/// Parses arbitrary bytes as the record stream of an xls file. Must never panic. Returns true if the input
+/// was accepted.
 ///
 /// This covers our own parsers. It bypasses the container and the cell values, which other crates read.
 pub fn read_xls_records(stream: &[u8]) -> bool {

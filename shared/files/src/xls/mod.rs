@@ -22,7 +22,7 @@ use self::parts::{PackageBuilder, RELATIONSHIPS};
 use self::records::Fields;
 use self::styles::Palette;
 use self::worksheet::Worksheet;
-use super::losses::{Losses, Lost};
+use super::losses::{LossKind, Losses};
 use super::package::damaged;
 use super::{FileError, binary, xlsx};
 
@@ -58,7 +58,7 @@ struct Globals {
 
 struct BoundSheet {
     name: String,
-    /// Byte offset of its first record in the stream.
+    /// Byte offset of the sheet's first record in the stream.
     start: usize,
     is_hidden: bool,
     is_chart: bool,
@@ -66,14 +66,14 @@ struct BoundSheet {
 
 struct DefinedName {
     name: String,
-    /// The sheet it is scoped to.
+    /// The sheet that the name is scoped to.
     sheet: Option<usize>,
-    /// Length of its formula tokens in bytes. Macro and new-function names have none.
+    /// Length of the name's formula tokens in bytes. Names of macros and newer functions have no tokens.
     length: usize,
     formula: Vec<u8>,
 }
 
-/// This workbook, another one, or the add-ins.
+/// The source of a reference: this workbook, an external workbook, or add-in functions.
 struct SupportingBook {
     is_own: bool,
     is_add_in: bool,
@@ -101,7 +101,7 @@ fn read_globals(stream: &[u8]) -> Result<(Globals, Losses), FileError> {
     for (kind, bytes) in records::records(stream).take_while(|(kind, _)| *kind != records::EOF) {
         match kind {
             records::FILE_PASS => return Err(FileError::Locked),
-            records::OB_PROJ => losses.add(Lost::Macros, 1),
+            records::OB_PROJ => losses.add(LossKind::Macros, 1),
             _ => globals.read_record(kind, Fields(&bytes)).ok_or_else(|| damaged("a record is too short"))?,
         }
     }
@@ -117,7 +117,7 @@ fn read_sheets(
     locale: &Locale,
     mut values: impl FnMut(usize) -> Result<Range<Data>, FileError>,
 ) -> Result<(ImportedWorkbook, Losses), FileError> {
-    losses.add(Lost::RichTexts, records::count_rich_strings(stream));
+    losses.add(LossKind::RichTexts, records::count_rich_strings(stream));
     let (mut parts, mut listed) = (PackageBuilder::default(), String::new());
     drawings::add_images(&globals.drawing_group, &mut parts);
     let (mut notes, mut iterates) = (HashMap::new(), false);

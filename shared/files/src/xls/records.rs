@@ -67,14 +67,15 @@ pub(super) const SHEET_EXT: usize = 0x862;
 pub(super) const FEATURE11: usize = 0x872;
 pub(super) const CF12: usize = 0x87a;
 
-/// Maximum size of a record fragment in bytes. A string of two-byte characters falls one byte short of it.
+/// Maximum size of a record fragment in bytes. A full fragment of two-byte characters is one byte shorter.
 const PIECE_BYTES_MAX: usize = 8_224;
 
 /// A record's type and payload.
 pub(super) type Record<'r> = (usize, Cow<'r, [u8]>);
 
-/// Returns a stream's records, joining long ones with their continuations. After an object, its text or its
-/// chart, however, `CONTINUE` continues the sheet's drawing and stays a separate record.
+/// Returns a stream's records, merging long records with their continuations. The exception is a `CONTINUE`
+/// record that follows an object, its text or its chart: it belongs to the sheet's drawing and is returned
+/// separately.
 pub(super) fn records(stream: &[u8]) -> impl Iterator<Item = Record<'_>> {
     let mut pieces = fragments(stream).peekable();
     std::iter::from_fn(move || {
@@ -114,7 +115,7 @@ pub(super) fn count_rich_strings(stream: &[u8]) -> usize {
         let (mut letters, mut flags) = (rest.word()?, rest.byte()?);
         let runs = if flags & 8 == 0 { 0 } else { rest.word()? };
         let mut behind = 4 * runs + if flags & 4 == 0 { 0 } else { rest.long()? };
-        // A string restates in each fragment whether its characters are one or two bytes wide.
+        // Each fragment of a string repeats the flag that selects one-byte or two-byte characters.
         while rest.skip(letters << (flags & 1)).is_none() {
             letters -= rest.0.len() >> (flags & 1);
             rest = more.next()?;

@@ -17,7 +17,7 @@ const COLORS: std::ops::Range<usize> = 8..64;
 #[derive(Default)]
 pub(super) struct Palette(pub(super) Vec<u8>);
 
-/// The lists of a style sheet, as XML.
+/// The sections of a style sheet, as XML.
 #[derive(Default)]
 struct Styles {
     formats: String,
@@ -63,8 +63,8 @@ fn font(mut fields: Fields<'_>, palette: &Palette) -> Option<String> {
     ))
 }
 
-/// Returns a font's on/off elements. A conditional format can omit `weight` and `underline` by setting all
-/// their bits.
+/// Returns the XML elements for a font's boolean properties. In a conditional format, `weight` and
+/// `underline` are unspecified if all their bits are set.
 pub(super) fn emphasis(is_italic: bool, is_struck: bool, weight: usize, underline: usize) -> String {
     let marks = [
         ((600..=1000).contains(&weight), "<b/>"),

@@ -10,7 +10,7 @@ use rustidocs_runtime::testing::{TestDir, cases, office};
 use rustidocs_sheet::exchange::imported_workbook::ImportedChart;
 
 use crate::formatting_tests::rendered;
-use crate::losses::Lost;
+use crate::losses::LossKind;
 use crate::tests::{document, range};
 use crate::workbook_tests::input_and_value;
 
@@ -105,7 +105,7 @@ fn corrupted_records_never_cause_a_panic() {
     let xls = to_xls(&xlsx().unwrap());
     let stream = super::stream(&xls, xls.len()).unwrap();
     assert!(crate::read_xls_records(&stream));
-    // Only record bodies are corrupted: after a bad length, nothing more would be read.
+    // Corrupt only the record bodies, because an invalid length would stop the parser early.
     let (mut bodies, mut start) = (Vec::new(), 0);
     while let Some([_, length]) = stream.get(start..).and_then(|rest| super::Fields(rest).words()) {
         bodies.extend((length > 0).then_some((start + 4, length)));
@@ -131,7 +131,10 @@ fn xls_formulas_and_formatting_match_xlsx() {
     let xlsx = xlsx().unwrap();
     let xls = to_xls(&xlsx);
     let [(new, _), (old, losses)] = [&xlsx, &xls].map(|file| document(file));
-    assert_eq!([Lost::Formulas, Lost::Values, Lost::Names].map(|what| losses.count(what)), [0; 3]);
+    assert_eq!(
+        [LossKind::Formulas, LossKind::Values, LossKind::Names].map(|what| losses.count(what)),
+        [0; 3]
+    );
     for name in (1..=FORMULAS.len()).map(|row| format!("C{row}")).chain(["E1".to_owned()]) {
         assert_eq!(input_and_value(&old, &name), input_and_value(&new, &name), "{name}");
     }
@@ -143,7 +146,7 @@ fn xls_formulas_and_formatting_match_xlsx() {
     );
     assert_eq!(looks.map(|it| it.fill.unwrap_or_default()), ["", "", "#ffff00", ""]);
     assert_eq!(rendered(&old, "B6").link.as_deref(), Some("https://example.org/?a=1&b=2"));
-    assert_eq!(losses.count(Lost::RichTexts), 3);
+    assert_eq!(losses.count(LossKind::RichTexts), 3);
     let original = &crate::xlsx::read(&xlsx, &Default::default()).unwrap().0.sheets[0];
     assert_eq!(original.merges[1], range("E4", "F4"));
     let (book, _) = super::read(&xls, &Default::default()).unwrap();

@@ -14,7 +14,7 @@ use super::formula::{self, FormulaOwner};
 use super::parts::PackageBuilder;
 use super::records::{self, Fields, bits};
 use super::{Globals, charts, rules};
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 
 /// Default margins in inches: left, right, top and bottom.
 const USUAL_MARGINS: [f64; 4] = [0.75, 0.75, 1.0, 1.0];
@@ -31,7 +31,7 @@ const URL_MONIKER: [u8; 4] = [0xe0, 0xc9, 0xea, 0x79];
 #[derive(Default)]
 pub(super) struct Worksheet {
     rows: BTreeMap<usize, Row>,
-    /// The elements other than rows.
+    /// XML for all sheet elements except the rows.
     around: String,
     /// Each shared formula's length and tokens, keyed by its first cell.
     shared: HashMap<Position, (usize, Vec<u8>)>,
@@ -63,7 +63,7 @@ struct Cell {
     style: usize,
     /// The `f` element, or empty.
     formula: String,
-    /// The first cell of its shared formula or array formula.
+    /// The first cell of the shared or array formula that this cell belongs to.
     first: Option<Position>,
 }
 
@@ -75,15 +75,15 @@ impl Worksheet {
         while let Some((kind, bytes)) = records.next().filter(|(kind, _)| *kind != records::EOF) {
             let fields = Fields(&bytes);
             match kind {
-                // A chart's records are embedded in its sheet's.
+                // Chart records are embedded in the sheet's record stream.
                 records::BOF => sheet.drawings.attach_chart(charts::read(&mut records, globals)),
                 records::CF => match rules::rule(fields, &sheet.formatted, globals) {
                     Some(rule) => sheet.around += &rule,
-                    None => losses.add(Lost::ConditionalFormats, 1),
+                    None => losses.add(LossKind::ConditionalFormats, 1),
                 },
                 records::HLINK => match link(fields) {
                     Some(link) => sheet.links.push(link),
-                    None => losses.add(Lost::Links, 1),
+                    None => losses.add(LossKind::Links, 1),
                 },
                 _ => {
                     sheet.read_cell_record(kind, fields, globals);
@@ -255,7 +255,8 @@ impl Worksheet {
                 self.around += &format!("<pageSetUpPr fitToPage='{}'/>", bits(fields.word()?, 8, 1))
             }
             records::SETUP => {
-                // One flag indicates that no printer initialized the other fields.
+                // One of the flags indicates that the other fields were never initialized from printer
+                // settings.
                 let [paper, scale, _, wide, high, flags] =
                     fields.words::<6>().filter(|[.., flags]| flags & 4 == 0)?;
                 let orientation = if flags & 0x42 == 0 { "landscape" } else { "portrait" };
@@ -337,20 +338,20 @@ fn value(value: &Data) -> (&'static str, String) {
     }
 }
 
-/// Returns the loss kind for an unsupported record.
-fn loss_kind(kind: usize, mut fields: Fields<'_>) -> Option<Lost> {
+/// Returns the kind of lost feature to report for an unsupported record.
+fn loss_kind(kind: usize, mut fields: Fields<'_>) -> Option<LossKind> {
     use records::{
         H_CENTER, HORIZONTAL_PAGE_BREAKS, PRINT_GRID, PRINT_ROW_COL, V_CENTER, VERTICAL_PAGE_BREAKS,
     };
     Some(match kind {
-        records::CF12 => Lost::ConditionalFormats,
-        records::FEATURE11 => Lost::Tables,
-        records::AUTO_FILTER_INFO => Lost::Filters,
-        records::SX_VIEW => Lost::PivotTables,
-        records::HEADER | records::FOOTER if fields.word()? > 0 => Lost::Headers,
-        HORIZONTAL_PAGE_BREAKS | VERTICAL_PAGE_BREAKS if fields.word()? > 0 => Lost::PageDetails,
-        H_CENTER | V_CENTER | PRINT_GRID | PRINT_ROW_COL if fields.word()? > 0 => Lost::PageDetails,
-        records::PROTECT if fields.word()? > 0 => Lost::Protection,
+        records::CF12 => LossKind::ConditionalFormats,
+        records::FEATURE11 => LossKind::Tables,
+        records::AUTO_FILTER_INFO => LossKind::Filters,
+        records::SX_VIEW => LossKind::PivotTables,
+        records::HEADER | records::FOOTER if fields.word()? > 0 => LossKind::Headers,
+        HORIZONTAL_PAGE_BREAKS | VERTICAL_PAGE_BREAKS if fields.word()? > 0 => LossKind::PageDetails,
+        H_CENTER | V_CENTER | PRINT_GRID | PRINT_ROW_COL if fields.word()? > 0 => LossKind::PageDetails,
+        records::PROTECT if fields.word()? > 0 => LossKind::Protection,
         _ => return None,
     })
 }

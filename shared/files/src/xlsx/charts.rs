@@ -17,7 +17,7 @@ use super::address::corners;
 use super::styles;
 use super::theme::Theme;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 
 /// An invisible character that stops `rust_xlsxwriter` from treating a title such as `Sold!Q1` as a
 /// reference.
@@ -30,7 +30,7 @@ const LABELS_BYTES_MAX: usize = 500;
 /// A series' ranges and their sheet names, in [`ChartSeries::cells`] order.
 type SeriesRanges = [Option<(String, CellRange)>; 3];
 
-/// Returns the series in a range that are plotted: those containing numbers.
+/// Returns the series to plot for a range. Only series that contain numbers are included.
 fn plotted_series(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) -> Vec<SeriesRanges> {
     let first_row = data.first_row + usize::from(layout.header_row);
     let values = CellRange { first_row, first_col: data.first_col + usize::from(layout.header_col), ..data };
@@ -136,7 +136,7 @@ pub(super) fn write(sheet: &ImportedSheet, styles: &[Style], ours: &ImportedChar
         chart.title().set_name(&literal(&ours.title));
     }
     if ours.kind == ChartKind::Bar {
-        // The first bar is at the top, like its row.
+        // Put the first bar at the top to match the row order.
         chart.y_axis().set_reverse();
     }
     chart.legend().set_position(ChartLegendPosition::Bottom);
@@ -166,7 +166,7 @@ pub(super) fn read(
     let shows_hidden = theirs.child("plotVisOnly").is_none_or(is_off);
     let mut series = Vec::new();
     for (own, plot) in &plots {
-        // Only lines can overlay another chart type.
+        // Only line charts can be overlaid on another chart type.
         if *own != kind && (*own != ChartKind::Line || !matches!(kind, ChartKind::Column | ChartKind::Area)) {
             return None;
         }
@@ -189,7 +189,7 @@ pub(super) fn read(
     let mut all: Vec<SeriesRanges> =
         series.iter().map(|it| it.cells.each_ref().map(|text| reference(text))).collect();
     let [name, points, values] = all.first()?.clone();
-    // The first series supplies the category labels for all.
+    // All series use the category labels of the first series.
     all.iter_mut().filter(|_| kind != ChartKind::Scatter).for_each(|cells| cells[1].clone_from(&points));
     let own = all.iter().flatten().flatten().filter(|(name, _)| *name == sheet.name).map(|(_, range)| *range);
     let data = own.reduce(|one, other| one.bounding_union(&other)).unwrap_or(CellRange::cell(place.at));
@@ -203,8 +203,8 @@ pub(super) fn read(
     let same = layouts
         .into_iter()
         .find(|layout| series.iter().all(is_plain) && plotted_series(sheet, data, *layout) == all);
-    // Every chart gets our axes and legend.
-    losses.add(Lost::ChartDetails, 1);
+    // Imported charts always use our standard axes and legend.
+    losses.add(LossKind::ChartDetails, 1);
     Some(ImportedChart {
         kind,
         title: theirs.child("title").map(title).unwrap_or_default(),
@@ -230,7 +230,7 @@ fn kind(plot: &Element) -> Option<ChartKind> {
     })
 }
 
-/// Returns a title joined into one line, or its cell's cached text.
+/// Returns a title as a single line. If the title refers to a cell, returns that cell's cached text.
 fn title(title: &Element) -> String {
     let lines: Vec<String> = title.find_all("p").into_iter().map(|line| line.joined_text("t")).collect();
     (lines.join(" ") + &title.joined_text("v")).replace(JOINER, "")

@@ -14,13 +14,14 @@ use super::theme::Theme;
 use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, styles};
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, flag, number};
 
 /// English Metric Units per pixel.
 const EMU: f64 = 9_525.0;
 
-/// Scale factor from xlsx pixels to ours. Our cells are larger, and an image must cover the same cells.
+/// Scale factor from xlsx pixels to editor pixels. Cells are larger in the editor, and an image must still
+/// cover the same cells.
 const ZOOM: f64 = 1.25;
 
 /// Reads a sheet's floating objects.
@@ -58,7 +59,7 @@ pub(super) fn read(
                     .transpose()?
                     .flatten();
                 let picture = file.and_then(|file| SheetImage::from_bytes(&file)).zip(place);
-                losses.add(Lost::Pictures, usize::from(picture.is_none()));
+                losses.add(LossKind::Pictures, usize::from(picture.is_none()));
                 found.extend(picture.map(|(picture, it)| ImportedChart {
                     kind: ChartKind::Picture,
                     picture: Some(picture),
@@ -67,8 +68,9 @@ pub(super) fn read(
             } else {
                 let text =
                     anchor.child("sp").zip(place).and_then(|(shape, place)| text_box(shape, theme, place));
-                losses.add(Lost::Pictures, anchor.find_all("pic").len());
-                losses.add(Lost::Shapes, usize::from(text.is_none() && anchor.find_all("pic").is_empty()));
+                losses.add(LossKind::Pictures, anchor.find_all("pic").len());
+                losses
+                    .add(LossKind::Shapes, usize::from(text.is_none() && anchor.find_all("pic").is_empty()));
                 found.extend(text);
             }
         }
@@ -76,7 +78,8 @@ pub(super) fn read(
     Ok(found)
 }
 
-/// Reads a shape containing text as a text box, formatted like its first characters.
+/// Imports a shape that contains text as a text box. The formatting at the start of the text applies to the
+/// whole box.
 fn text_box(shape: &Element, theme: &Theme, place: ImportedChart) -> Option<ImportedChart> {
     let body = shape.child("txBody")?;
     let line = |line: &Element| {
@@ -133,12 +136,12 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style]
                     image.is_some_and(|image| {
                         out.insert_image_with_offset(row, col, &image, across, down).is_ok()
                     }),
-                    Lost::Pictures,
+                    LossKind::Pictures,
                 )
             }
             ChartKind::Text => {
                 let shape = shape(ours).set_width(width).set_height(height);
-                (out.insert_shape_with_offset(row, col, &shape, across, down).is_ok(), Lost::Shapes)
+                (out.insert_shape_with_offset(row, col, &shape, across, down).is_ok(), LossKind::Shapes)
             }
             _ => (
                 charts::write(sheet, styles, ours).is_some_and(|mut chart| {
@@ -151,11 +154,11 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style]
                     )
                     .is_ok()
                 }),
-                Lost::Charts,
+                LossKind::Charts,
             ),
         };
         losses.add(kind, usize::from(!written));
-        losses.add(Lost::ChartDetails, usize::from(ours.series.iter().any(|it| !it.labels.is_empty())));
+        losses.add(LossKind::ChartDetails, usize::from(ours.series.iter().any(|it| !it.labels.is_empty())));
     }
 }
 
@@ -218,7 +221,7 @@ fn placement(anchor: &Element, sheet: &ImportedSheet) -> Option<ImportedChart> {
     })
 }
 
-/// Returns a row's or column's offset from the first, in xlsx pixels.
+/// Returns the offset of a row or column from the edge of the sheet, in xlsx pixels.
 fn pixels_before(sheet: &ImportedSheet, axis: Axis, line: usize) -> f64 {
     let (usual, scale) = match axis {
         Axis::Row => (20.0, 96.0 / 72.0 / POINT_PIXELS),

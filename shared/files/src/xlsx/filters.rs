@@ -9,7 +9,7 @@ use rustidocs_sheet::{Axis, CellInput, Condition};
 use super::address::corners;
 use super::layout::range;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{flag, number};
 
 /// Reads a sheet or table filter. We support one per sheet, and keep the first that has conditions.
@@ -17,7 +17,7 @@ pub(super) fn read(theirs: &Element, sheet: &mut ImportedSheet, losses: &mut Los
     let (Some(range), columns) = (range(&theirs.start), theirs.find_all("filterColumn")) else { return };
     let columns: Vec<&Element> = columns.into_iter().filter(|column| !column.children.is_empty()).collect();
     if let Some(known) = &sheet.filter {
-        losses.add(Lost::Filters, 1);
+        losses.add(LossKind::Filters, 1);
         if columns.is_empty() || !known.hidden.is_empty() {
             return;
         }
@@ -27,7 +27,7 @@ pub(super) fn read(theirs: &Element, sheet: &mut ImportedSheet, losses: &mut Los
         Some((col, condition(column, sheet, col)?))
     };
     let conditions: Vec<(usize, Condition)> = columns.iter().filter_map(read).collect();
-    losses.add(Lost::Filters, usize::from(conditions.len() < columns.len()));
+    losses.add(LossKind::Filters, usize::from(conditions.len() < columns.len()));
     let mut hidden = Vec::new();
     for lines in sheet
         .lines
@@ -46,7 +46,7 @@ fn condition(column: &Element, sheet: &ImportedSheet, col: usize) -> Option<Cond
     if let Some(list) = column.child("filters") {
         let values = list.find_all("filter").into_iter().filter_map(|one| one.attribute("val"));
         let values: BTreeSet<String> = values.chain(flag(&list.start, "blank").then(String::new)).collect();
-        // Files list numbers as displayed, so only unformatted ones match ours.
+        // xlsx filters list numbers as formatted text, so only unformatted numbers match our filter values.
         let is_text = |value: &String| {
             sheet.cells.iter().any(|cell| {
                 cell.at.col == col && matches!(&cell.value, CellInput::Text(text) if text == value)
@@ -81,11 +81,11 @@ fn condition(column: &Element, sheet: &ImportedSheet, col: usize) -> Option<Cond
     })
 }
 
-/// Writes a sheet's filter, unless it is on a table, which has its own buttons.
+/// Writes a sheet's filter. Skips a filter on a table, because tables have their own filter buttons.
 pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Losses) {
     let Some(filter) = &sheet.filter else { return };
     if sheet.tables.iter().any(|table| table.range.overlaps(&filter.range)) {
-        return losses.add(Lost::Filters, usize::from(!filter.conditions.is_empty()));
+        return losses.add(LossKind::Filters, usize::from(!filter.conditions.is_empty()));
     }
     let (first_row, first_col, last_row, last_col) = corners(filter.range);
     // The rows are already hidden.
@@ -124,5 +124,5 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Los
         };
         is_whole &= out.filter_column(*col as u16, &theirs).is_ok();
     }
-    losses.add(Lost::Filters, usize::from(!is_whole));
+    losses.add(LossKind::Filters, usize::from(!is_whole));
 }

@@ -74,8 +74,8 @@ fn restore_operators(mut formula: String) -> String {
     formula
 }
 
-/// Adds `@` before each range that a non-array formula uses as a single value. Such a range yields its cell
-/// in the formula's row or column (implicit intersection).
+/// Adds `@` before each range that a non-array formula uses as a single value. The range then evaluates to
+/// the cell in the same row or column as the formula (implicit intersection).
 pub(crate) fn add_implicit_intersection(formula: &str, ranges: &BTreeSet<String>) -> String {
     if ranges.is_empty() && !formula.contains('(') && !formula.contains(':') {
         return formula.to_owned();
@@ -95,7 +95,7 @@ pub(crate) fn add_implicit_intersection(formula: &str, ranges: &BTreeSet<String>
         if found.is_certain && !is_in_array && (takes_one || found.is_operand) {
             starts.push(found.start);
         }
-        // When computing an address, a range's rows reduce to its first row.
+        // When an address is being computed, only the first row of a range is used.
         if let [outer @ .., Call { function: function @ ("ROW" | "COLUMN"), .. }] = found.calls
             && !is_in_array
             && outer.iter().any(|call| matches!(call.function, "ADDRESS" | "INDIRECT" | "OFFSET"))
@@ -139,7 +139,8 @@ pub(super) fn to_file_syntax(
         }
     }
     if has_at {
-        // Only a non-array formula can express `@`, and only where it is implied anyway.
+        // In xlsx, `@` can only be represented in a non-array formula, at positions where intersection is
+        // already implicit.
         return (!fills && add_implicit_intersection(&out, ranges) == formula).then_some((out, false));
     }
     let is_array = fills || has_anchor || is_array(&out, ranges);
@@ -190,11 +191,11 @@ fn is_array(formula: &str, ranges: &BTreeSet<String>) -> bool {
 
 /// A subexpression that may evaluate to multiple cells.
 struct RangeExpression<'a> {
-    /// Its byte offset.
+    /// Byte offset of the subexpression.
     start: usize,
     /// The enclosing calls, outermost first.
     calls: &'a [Call<'a>],
-    /// True if it is next to an operator.
+    /// True if the subexpression is next to an operator.
     is_operand: bool,
     /// False for `INDIRECT`, and for `OFFSET` without a size, which usually return one cell.
     is_certain: bool,
@@ -207,7 +208,7 @@ fn for_each_range(formula: &str, ranges: &BTreeSet<String>, mut visit: impl FnMu
     let mut calls: Vec<Call<'_>> = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
         if let (Token::Comma | Token::Close, Some(call)) = (token, calls.last_mut()) {
-            // With no row or column, this function returns all of them.
+            // If no row or column is specified, this function returns all rows or columns.
             let is_all = matches!(tokens[..at], [.., Token::Comma] | [.., Token::Comma, Token::Zero]);
             call.gives_range |= call.function == "INDEX" && is_all;
             call.place += 1;
@@ -233,14 +234,14 @@ fn for_each_range(formula: &str, ranges: &BTreeSet<String>, mut visit: impl FnMu
     }
 }
 
-/// A call whose parenthesis is still open.
+/// A function call whose closing parenthesis has not been reached yet.
 struct Call<'a> {
     function: &'a str,
-    /// Index of its first token.
+    /// Index of the call's first token.
     start: usize,
-    /// Index of its current argument.
+    /// Index of the argument being parsed.
     place: usize,
-    /// True if it may return multiple cells.
+    /// True if the call may return multiple cells.
     gives_range: bool,
 }
 

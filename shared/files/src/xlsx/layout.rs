@@ -17,7 +17,7 @@ use super::address::ranges;
 use super::{DIGIT_PIXELS, POINT_PIXELS};
 use crate::FileError;
 use crate::arrays::ArrayFormulas;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, attribute, flag, number};
 
 /// Maximum number of columns sharing one width. Some applications write a width for every unused column.
@@ -26,7 +26,7 @@ const EQUAL_COLUMNS_MAX: usize = 1_000;
 /// Maximum height in points of a single-line row in the default font.
 const PLAIN_POINTS_MAX: f64 = 17.0;
 
-/// A sheet's non-value data.
+/// All of a sheet's data except the cell values.
 #[derive(Default)]
 pub(super) struct WorksheetLayout {
     /// Cells with their styles.
@@ -40,7 +40,7 @@ pub(super) struct WorksheetLayout {
     pub(super) has_lists: bool,
     pub(super) has_settings: bool,
     pub(super) hides_grid: bool,
-    /// Default column width, in digits.
+    /// Default column width, in character widths.
     pub(super) usual_width: Option<f64>,
     /// Outline levels for rows and for columns.
     levels: [Levels; 2],
@@ -51,7 +51,7 @@ pub(super) struct WorksheetLayout {
     is_dynamic: bool,
     /// The first cell in view.
     in_view: Position,
-    /// Position of the next cell, if it does not specify one.
+    /// Position to use for the next cell if it has no explicit address.
     next: Position,
     /// True if any row or column has a style, in which case unstyled cells must be marked explicitly.
     has_line_styles: bool,
@@ -87,35 +87,36 @@ impl WorksheetLayout {
                     return Err(too_many("merged cells"));
                 }
                 match range(element) {
-                    Some(range) if range.cells() > MERGED_CELLS_MAX => losses.add(Lost::Merges, 1),
+                    Some(range) if range.cells() > MERGED_CELLS_MAX => losses.add(LossKind::Merges, 1),
                     range => self.merges.extend(range),
                 }
             }
             "conditionalFormatting" => self.has_rules = true,
             "dataValidation" => self.has_lists = true,
             "sheetFormatPr" => self.usual_width = number(element, "defaultColWidth"),
-            "sparkline" => losses.add(Lost::Sparklines, 1),
-            "brk" => losses.add(Lost::PageDetails, 1),
+            "sparkline" => losses.add(LossKind::Sparklines, 1),
+            "brk" => losses.add(LossKind::PageDetails, 1),
             "printOptions" => {
                 let options = ["horizontalCentered", "verticalCentered", "gridLines", "headings"];
-                losses.add(Lost::PageDetails, usize::from(options.iter().any(|name| flag(element, name))));
+                losses
+                    .add(LossKind::PageDetails, usize::from(options.iter().any(|name| flag(element, name))));
             }
-            "oleObject" => losses.add(Lost::Objects, 1),
-            "oddHeader" | "oddFooter" => losses.add(Lost::Headers, 1),
+            "oleObject" => losses.add(LossKind::Objects, 1),
+            "oddHeader" | "oddFooter" => losses.add(LossKind::Headers, 1),
             name if super::settings::ELEMENTS.contains(&name) => self.has_settings = true,
-            "sheetProtection" if flag(element, "sheet") => losses.add(Lost::Protection, 1),
+            "sheetProtection" if flag(element, "sheet") => losses.add(LossKind::Protection, 1),
             "sheetView" => {
                 let is_off = |name| matches!(attribute(element, name).as_deref(), Some("0" | "false"));
                 self.hides_grid |= is_off("showGridLines");
                 losses.add(
-                    Lost::SheetDetails,
+                    LossKind::SheetDetails,
                     usize::from(is_off("showZeros") || flag(element, "rightToLeft")),
                 );
                 let first = attribute(element, "topLeftCell").and_then(|name| Position::from_a1(&name));
                 self.in_view = first.unwrap_or_default();
             }
             "pane" if attribute(element, "state").is_some_and(|state| state.starts_with("frozen")) => {
-                losses.add(Lost::FrozenPanes, usize::from(!self.freeze(element)));
+                losses.add(LossKind::FrozenPanes, usize::from(!self.freeze(element)));
             }
             _ => {}
         }
@@ -124,8 +125,8 @@ impl WorksheetLayout {
 
     /// Reads the frozen rows and columns. Returns false if there are too many.
     fn freeze(&mut self, pane: &BytesStart<'_>) -> bool {
-        // The file counts from the first visible row or column. We also freeze those before it, which would
-        // otherwise be unreachable.
+        // xlsx counts frozen rows and columns from the first visible one. Also freeze the preceding rows and
+        // columns, which would otherwise be unreachable.
         let end = |name: &str, first: usize| match number::<f64>(pane, name) {
             Some(count) if count >= 1.0 => first.saturating_add(count as usize),
             _ => 0,
@@ -196,8 +197,8 @@ impl WorksheetLayout {
         }
     }
 
-    /// Merges text centered across empty cells with those cells. `across` holds the styles with that
-    /// alignment.
+    /// Converts text that is centered across empty cells into merged cells. `across` holds the styles with
+    /// that alignment.
     pub(super) fn merge_centered(&mut self, across: &BTreeSet<usize>, cells: &[ImportedCell]) {
         let is_filled = |at: &Position| cells.binary_search_by_key(at, |cell| cell.at).is_ok();
         let centered: Vec<Position> =
@@ -213,13 +214,13 @@ impl WorksheetLayout {
         }
     }
 
-    /// Returns the row and column groups and whether each is collapsed. The file marks a collapsed group's
-    /// members as hidden.
+    /// Returns the row and column groups and whether each is collapsed. In xlsx, the rows or columns of a
+    /// collapsed group are marked as hidden.
     pub(super) fn take_groups(&mut self, losses: &mut Losses) -> Vec<(DimensionRange, bool)> {
         let mut found = Vec::new();
         for (axis, levels) in [Axis::Row, Axis::Col].into_iter().zip(&self.levels) {
             let mut groups = levels.groups();
-            losses.add(Lost::Groups, groups.len().saturating_sub(SHEET_GROUPS_MAX));
+            losses.add(LossKind::Groups, groups.len().saturating_sub(SHEET_GROUPS_MAX));
             groups.truncate(SHEET_GROUPS_MAX);
             let mut hidden: Vec<&mut ImportedDimension> =
                 self.lines.iter_mut().filter(|lines| lines.range.axis == axis && lines.hidden).collect();
@@ -228,8 +229,8 @@ impl WorksheetLayout {
                 let first = hidden.partition_point(|one| one.range.at < lines.start);
                 let end = hidden.partition_point(|one| one.range.at < lines.end);
                 let inside = &mut hidden[first..end];
-                // Groups nested in a collapsed one are expanded, because their members have been unhidden by
-                // now.
+                // Groups nested in a collapsed group are imported as expanded, because their rows or columns
+                // have already been unhidden.
                 let is_collapsed =
                     inside.iter().filter(|one| one.hidden).map(|one| one.range.count).sum::<usize>()
                         >= lines.len();

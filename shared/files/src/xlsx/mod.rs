@@ -35,8 +35,9 @@ pub(super) use read::{cell, read};
 pub(super) use styles::normalize_font;
 pub(super) use write::write;
 
-/// Pixel width of a digit, including its share of the cell padding. Files measure column width in digits of
-/// their own font. Ours is larger, and a number that fits there must fit here.
+/// Pixel width of a digit, including a proportion of the cell padding. xlsx measures column width in digits
+/// of the workbook's font. Our font is larger, and numbers that fit in the original column must still fit
+/// after import.
 pub(crate) const DIGIT_PIXELS: f64 = 8.5;
 
 /// Pixels per point of row height, so that a 15-point row gets our default height.

@@ -1,4 +1,4 @@
-//! Cell notes, as in Excel since 2007. The newer threaded comments are not imported.
+//! Cell notes in the format used by Excel 2007 and later. The newer threaded comments are not imported.
 
 use rustidocs_sheet::Position;
 use rustidocs_sheet::exchange::imported_workbook::ImportedNote;
@@ -6,11 +6,11 @@ use shared::limits::NOTE_BYTES_MAX;
 
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, number};
 
-/// Author name prefix that marks a threaded comment. Its note is only a placeholder pointing to newer
-/// applications.
+/// Author name prefix that identifies a threaded comment. The accompanying note is only a placeholder that
+/// refers the reader to a newer application.
 const CONVERSATION: &str = "tc=";
 
 /// Reads a worksheet part's notes.
@@ -35,7 +35,7 @@ fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<Im
     let author = number(&comment.start, "authorId").and_then(|at: usize| authors.get(at));
     let author = author.map_or("", |name| name.trim());
     if author.starts_with(CONVERSATION) {
-        losses.add(Lost::Notes, 1);
+        losses.add(LossKind::Notes, 1);
         return None;
     }
     // Most applications start a note with the author's name.
@@ -43,6 +43,6 @@ fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<Im
     let after_name = text.trim().strip_prefix(author).and_then(|rest| rest.strip_prefix(':'));
     let text = after_name.filter(|_| !author.is_empty()).unwrap_or(&text).trim();
     let kept = &text[..text.floor_char_boundary(NOTE_BYTES_MAX)];
-    losses.add(Lost::LongTexts, usize::from(kept.len() < text.len()));
+    losses.add(LossKind::LongTexts, usize::from(kept.len() < text.len()));
     (!kept.is_empty()).then(|| ImportedNote { at, author: author.to_owned(), text: kept.to_owned() })
 }

@@ -1,4 +1,4 @@
-//! Reads a file.
+//! Reads xlsx files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Cursor;
@@ -18,7 +18,7 @@ use super::shared_formulas::SharedFormulas;
 use super::theme::Theme;
 use super::{DIGIT_PIXELS, drawings, formula, notes, rules, settings, styles, tables, validations};
 use crate::cached_values::{mark, replace_with_value};
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, attribute, damaged, flag};
 use crate::{FileError, date_time};
 
@@ -26,13 +26,13 @@ use crate::{FileError, date_time};
 const DAYS_UNTIL_1904: f64 = 1_462.0;
 
 /// Unsupported parts, by path prefix.
-const LOST_PARTS: [(&str, Lost); 3] = [
-    ("xl/richData/richValueRel.xml", Lost::Pictures),
-    ("xl/pivotTables/pivotTable", Lost::PivotTables),
-    ("xl/vbaProject", Lost::Macros),
+const LOST_PARTS: [(&str, LossKind); 3] = [
+    ("xl/richData/richValueRel.xml", LossKind::Pictures),
+    ("xl/pivotTables/pivotTable", LossKind::PivotTables),
+    ("xl/vbaProject", LossKind::Macros),
 ];
 
-/// Reads a file.
+/// Reads an xlsx file.
 pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
     let mut package = Package::open(file)?;
     let mut losses = Losses::default();
@@ -46,7 +46,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         }
         Ok(())
     })?;
-    losses.add(Lost::RichTexts, rich_texts);
+    losses.add(LossKind::RichTexts, rich_texts);
     let ((main, parts, iterates), theme) = (sheet_parts(&mut package)?, Theme::read(&mut package)?);
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(to_file_error)?;
     let (mut book, mut detailed, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
@@ -92,7 +92,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
                 cells.push(cell);
             }
         }
-        losses.add(Lost::Formulas, shared.finish(&mut cells));
+        losses.add(LossKind::Formulas, shared.finish(&mut cells));
         for ImportedCell { at, .. } in &cells {
             if layout.data_tables.iter().any(|table| table.contains((at.row, at.col))) {
                 mark(
@@ -119,7 +119,10 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             ..
         } = layout;
         all_arrays.push((place, arrays));
-        losses.add(Lost::CellDetails, usize::from(styles.iter().any(|(_, style)| detailed.contains(style))));
+        losses.add(
+            LossKind::CellDetails,
+            usize::from(styles.iter().any(|(_, style)| detailed.contains(style))),
+        );
         // Many applications write a style even for default formatting.
         let is_plain =
             |style: usize| book.styles.get(style).is_none_or(|style| Some(style) == book.styles.first());
@@ -165,9 +168,9 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     }
     let charts =
         book.sheets.iter().flat_map(|sheet| &sheet.charts).filter(|chart| chart.kind.plots_data()).count();
-    losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
+    losses.add(LossKind::Charts, package.count("xl/charts/chart").saturating_sub(charts));
     let (names, others) = scope.define(WorkbookScope::read_names(&mut package, &main)?);
-    losses.add(Lost::Names, others);
+    losses.add(LossKind::Names, others);
     let (has_values, ranges) = (book.has_cached_values(), formula::range_names(&names));
     for (sheet, (place, arrays)) in book.sheets.iter_mut().zip(all_arrays) {
         let typed = |stored: &str, at| {
@@ -192,14 +195,14 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             }
             _ => true,
         });
-        losses.add(Lost::ConditionalFormats, before - sheet.rules.len());
+        losses.add(LossKind::ConditionalFormats, before - sheet.rules.len());
         for cell in &mut sheet.cells {
             let Some(stored) = cell.formula.take() else { continue };
             match typed(&stored, cell.at) {
                 None if has_values && cell.value != CellInput::Nothing => {
                     replace_with_value(cell, &stored, &mut sheet.notes, &mut losses)
                 }
-                // Without a value, the cell shows an error.
+                // If there is no cached value, the cell shows an error.
                 typed => cell.formula = typed.or_else(|| Some(format!("={stored}"))),
             }
         }
@@ -210,8 +213,8 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     Ok((book, losses))
 }
 
-/// Applies the file's default font and column width. Also sets the heights of rows with large fonts, which
-/// libraries leave to the viewing application.
+/// Applies the file's default font and column width. Also sets the height of rows with large fonts, because
+/// libraries that generate xlsx files expect the viewer to calculate it.
 fn apply_defaults(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64>) {
     let lines = |axis, at, count, size, style| ImportedDimension {
         range: DimensionRange { axis, at, count },
@@ -286,7 +289,8 @@ pub(crate) fn cell(
         DataRef::Int(number) => CellInput::Number(number as f64, None),
         DataRef::Float(number) if number.is_finite() => CellInput::Number(number, None),
         DataRef::DateTime(date_time) => {
-            // A time with no date is the same in both date systems. Users multiply it to get hours.
+            // Do not shift a time that has no date. It is the same in both date systems, and formulas
+            // multiply it to get hours.
             let shift = if date_time.is_duration() || date_time.as_f64() < 1.0 { 0.0 } else { shift };
             CellInput::Number(date_time.as_f64() + shift, None)
         }

@@ -17,7 +17,7 @@ use super::theme::Theme;
 use super::{formula, styles};
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, flag, number};
 
 /// Maximum number of cells for a rule whose formula scans the whole range for every cell.
@@ -48,24 +48,25 @@ pub(super) fn read(
             let look = number(&theirs.start, "dxfId").and_then(|at: usize| styles.get(at).cloned());
             let look = look.or_else(|| Some(style(theirs.child("dxf")?, theme))).unwrap_or_default();
             let Some(rule) = rule(theirs, &ranges, all, theme) else {
-                losses.add(Lost::ConditionalFormats, 1);
+                losses.add(LossKind::ConditionalFormats, 1);
                 continue;
             };
             let style = if rule.stops.is_empty() { look } else { rule.style };
             let rule = Rule { style, is_open: !flag(&theirs.start, "stopIfTrue"), ..rule };
-            // Our rules have a single range, and a scale only compares cells within it.
-            losses.add(Lost::RuleDetails, usize::from(ranges.len() > 1 && rule.test.compares_cells()));
+            // We support only one range per rule, and a scale only compares the cells within that range.
+            losses.add(LossKind::RuleDetails, usize::from(ranges.len() > 1 && rule.test.compares_cells()));
             found.extend(
                 ranges.iter().filter_map(|range| Some((priority, *range, rebase_rule(&rule, all, *range)?))),
             );
         }
     })?;
     found.sort_by_key(|(priority, ..)| *priority);
-    losses.add(Lost::ConditionalFormats, found.len().saturating_sub(SHEET_RULES_MAX));
+    losses.add(LossKind::ConditionalFormats, found.len().saturating_sub(SHEET_RULES_MAX));
     Ok(found.into_iter().take(SHEET_RULES_MAX).map(|(_, range, rule)| (range, rule)).collect())
 }
 
-/// Rebases a rule to one of its ranges. Its formula was written for the first cell across all ranges.
+/// Rebases a rule to one of its ranges. The original formula is relative to the first cell of all the ranges
+/// combined.
 fn rebase_rule(rule: &Rule, all: CellRange, own: CellRange) -> Option<Rule> {
     let (Test::Formula, [Operand::Text(formula)]) = (rule.test, &rule.values[..]) else {
         return Some(rule.clone());
@@ -266,7 +267,7 @@ pub(super) fn style(theirs: &Element, theme: &Theme) -> Style {
 pub(super) fn write(out: &mut Worksheet, rules: &[(CellRange, Rule)], losses: &mut Losses) {
     for (range, rule) in rules {
         let written = write_rule(out, *range, rule);
-        losses.add(Lost::ConditionalFormats, usize::from(!matches!(written, Some(Ok(())))));
+        losses.add(LossKind::ConditionalFormats, usize::from(!matches!(written, Some(Ok(())))));
     }
 }
 

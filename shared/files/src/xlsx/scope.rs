@@ -1,5 +1,5 @@
-//! References that only exist in files: multi-sheet references and sheet-scoped names. They are converted to
-//! plain references and names, as are references to unsupported tables.
+//! Reference types that xlsx supports but our documents do not: multi-sheet references and sheet-scoped
+//! names. They are converted to plain references and names, as are references to unsupported tables.
 //!
 //! A name defined without `$` refers to different cells in each formula, so it is expanded in place.
 
@@ -18,7 +18,7 @@ use super::formula;
 use crate::FileError;
 use crate::package::{Package, attribute, number};
 
-/// Error values that end like a sheet prefix.
+/// Error values that end in `!` and could be mistaken for a sheet prefix.
 const ERRORS: [&str; 7] = ["#REF!", "#NUM!", "#VALUE!", "#DIV/0!", "#NULL!", "#SPILL!", "#CALC!"];
 
 /// Maximum depth of nested name expansion. A name can refer to itself.
@@ -45,7 +45,8 @@ impl WorkbookScope {
         WorkbookScope { sheets, ..WorkbookScope::default() }
     }
 
-    /// Reads the defined names from the workbook at this path: each with its sheet, if any, and its formula.
+    /// Reads the defined names from the workbook at the given path. Each entry includes the name's sheet
+    /// scope, if any, and its formula.
     pub(super) fn read_names(
         package: &mut Package<'_>,
         part: &str,
@@ -70,8 +71,9 @@ impl WorkbookScope {
         Ok(names)
     }
 
-    /// Registers a file's names. Returns the supported ones with their formulas, and a count of the rest. If
-    /// a name has several definitions, sheet-scoped ones get the sheet name as a suffix.
+    /// Registers a file's defined names. Returns the supported names with their formulas, and the number of
+    /// unsupported names. If a name is defined more than once, the sheet name is appended to each
+    /// sheet-scoped definition.
     pub(crate) fn define(
         &mut self,
         mut names: Vec<(String, Option<usize>, String)>,
@@ -81,7 +83,7 @@ impl WorkbookScope {
             // Print titles may list columns before rows.
             *cells = cells.rsplit(',').next().filter(|_| name == "Print_Titles").unwrap_or(cells).to_owned();
         }
-        // These are for filters and for functions that older applications lack.
+        // Skip the internal names used for filters and for functions that older applications lack.
         names.retain(|(name, ..)| !name.starts_with("_xl"));
         // LibreOffice may write a print area twice.
         let mut seen = BTreeSet::new();
@@ -101,7 +103,7 @@ impl WorkbookScope {
             self.local.insert((sheet, lower), name.clone());
         }
         let (all, mut usable) = (names.len(), Vec::new());
-        // A name that uses a relative one is relative too.
+        // A name that depends on a relative name is also relative.
         for _ in 0..DEPTH_MAX {
             let before = names.len();
             usable.clear();
@@ -120,7 +122,8 @@ impl WorkbookScope {
         (usable, all - names.len())
     }
 
-    /// Returns a name's formula in input syntax, if it means the same in every cell.
+    /// Returns a name's formula in input syntax, provided that it does not depend on which cell uses the
+    /// name.
     fn absolute_formula(&self, stored: &str, sheet: Option<usize>) -> Option<String> {
         let typed = self
             .to_input_syntax(stored, (sheet, None))
@@ -135,7 +138,7 @@ impl WorkbookScope {
         formula::to_input_syntax(&self.convert(stored, place, false, 0)?)
     }
 
-    /// Like the above, but keeps references to imported tables.
+    /// Like `to_input_syntax`, but keeps references to imported tables.
     pub(super) fn to_input_syntax_with_tables(&self, stored: &str, place: FormulaLocation) -> Option<String> {
         formula::to_input_syntax(&self.convert(stored, place, true, 0)?)
     }
@@ -259,7 +262,8 @@ impl WorkbookScope {
         Some((find(first).zip(find(last)).map(<[usize; 2]>::from), after))
     }
 
-    /// Writes the text's leading reference or name once for each given sheet. Returns the remaining text.
+    /// Writes the reference or name at the start of the text, once for each of the given sheets. Returns the
+    /// remaining text.
     fn push_reference<'t>(
         &self,
         out: &mut String,

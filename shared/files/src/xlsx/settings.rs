@@ -13,7 +13,7 @@ use super::theme::Theme;
 use super::{filters, styles};
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, flag, number};
 
 /// The sheet elements this module reads.
@@ -66,7 +66,7 @@ pub(super) fn read(
     let mut room = LINKS_MAX;
     for (cells, link) in links {
         let Some(cells) = cells.filter(|cells| is_link(&link) && cells.cells() <= room) else {
-            losses.add(Lost::Links, 1);
+            losses.add(LossKind::Links, 1);
             continue;
         };
         room -= cells.cells();
@@ -122,10 +122,10 @@ pub(super) fn write(
             link.strip_prefix('#').map_or_else(|| link.to_owned(), |place| format!("internal:{place}"));
         let (row, col) = (at.row as u32, at.col as u16);
         losses.add(
-            Lost::Links,
+            LossKind::Links,
             usize::from(!is_link(link) || out.write_url(row, col, Url::new(address)).is_err()),
         );
-        // The cell keeps the link, and gets its own content later.
+        // Clearing the cell preserves the link. The cell's content is written later.
         out.clear_cell(row, col);
     }
     Ok(())

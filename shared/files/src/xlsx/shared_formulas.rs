@@ -1,8 +1,8 @@
 //! Shared formulas (ECMA-376 part 1, 18.3.1.40). When a formula is filled across many cells, only one stores
 //! the text. The others refer to it by index.
 //!
-//! The text is relative to the cell that stores it. That need not be the first cell of its `ref`, because
-//! Excel keeps the old `ref` when a user overwrites that cell.
+//! The formula is relative to the cell that stores it. This is not always the first cell of the `ref` range,
+//! because Excel keeps the old `ref` when a user overwrites that cell.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use rustidocs_sheet::formula::shift;
 pub(super) struct SharedFormulas {
     /// The latest definition for each index, and the cell that stores it.
     texts: BTreeMap<usize, (Position, String)>,
-    /// Cells seen before their definition, with their indexes.
+    /// Cells that were read before their shared formula was defined, each with the formula's index.
     early: BTreeMap<Position, usize>,
     /// Number of cells whose formula cannot be reconstructed.
     lost: usize,
@@ -42,13 +42,13 @@ impl SharedFormulas {
         }
     }
 
-    /// Returns true if this cell is waiting for a later definition.
+    /// Returns true if the cell uses a shared formula whose definition has not been read yet.
     pub(super) fn is_pending(&self, at: Position) -> bool {
         self.early.contains_key(&at)
     }
 
-    /// Resolves the cells seen before their definition. Returns the total number of cells left with only a
-    /// value because their definition is missing or invalid.
+    /// Resolves the cells that were read before their shared formula was defined. Returns the total number of
+    /// cells that keep only their value because the definition is missing or invalid.
     pub(super) fn finish(mut self, cells: &mut [ImportedCell]) -> usize {
         for cell in cells {
             if let Some(index) = self.early.remove(&cell.at) {

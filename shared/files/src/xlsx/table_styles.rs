@@ -11,7 +11,7 @@ use super::rules;
 use super::theme::Theme;
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, flag, number};
 
 /// Maximum number of cells a table style is applied to.
@@ -50,8 +50,8 @@ impl TableStyles {
         Ok(TableStyles(styles))
     }
 
-    /// If the table uses one of these styles, merges it into its cell styles. `theirs` is the table's
-    /// element.
+    /// If the table uses a custom style, merges that style into the table's cell styles. `theirs` is the
+    /// table's XML element.
     pub(super) fn apply(
         &self,
         (table, theirs): (&SheetTable, &Element),
@@ -64,11 +64,11 @@ impl TableStyles {
             ["showRowStripes", "showColumnStripes", "showFirstColumn", "showLastColumn"].map(shows);
         let Some(parts) = self.0.get(&table.style) else {
             let is_unusual = !has_stripes || has_col_stripes || has_first || has_last;
-            losses.add(Lost::TableDetails, usize::from(is_unusual && !table.style.is_empty()));
+            losses.add(LossKind::TableDetails, usize::from(is_unusual && !table.style.is_empty()));
             return clear_default_header_color(table, sheet, styles);
         };
         if table.range.cells() > CELLS_MAX {
-            return losses.add(Lost::TextLooks, 1);
+            return losses.add(LossKind::TextLooks, 1);
         }
         let headings = table.range.first_row;
         let lacks_headings = number(&theirs.start, "headerRowCount") == Some(0);
@@ -124,7 +124,7 @@ fn clear_default_header_color(table: &SheetTable, sheet: &mut ImportedSheet, sty
 }
 
 impl PartStyle {
-    /// Returns the style of one cell in a region with this range.
+    /// Returns the style of a cell within the table region that covers the given range.
     fn cell_style(&self, at: Position, range: CellRange) -> Style {
         let Borders { top, right, bottom, left } = self.style.borders.clone();
         let borders = Borders {

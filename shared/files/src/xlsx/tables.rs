@@ -14,7 +14,7 @@ use super::table_styles::TableStyles;
 use super::theme::Theme;
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, number};
 
 /// Reads the tables of the sheet at this index and path. Unsupported tables are only registered with `scope`,
@@ -42,7 +42,7 @@ pub(super) fn read(
                 has_headings && is_valid_name(&table.name) && table.range.cols() <= TABLE_COLS_MAX
             };
             let is_kept = table.as_ref().is_some_and(fits) && scope.tables.len() < TABLES_MAX;
-            losses.add(Lost::Tables, usize::from(!is_kept));
+            losses.add(LossKind::Tables, usize::from(!is_kept));
             theirs.child("autoFilter").into_iter().for_each(|filter| filters::read(filter, sheet, losses));
             table.iter().for_each(|table| own_styles.apply((table, &theirs), sheet, styles, losses));
             sheet.tables.extend(table.clone().filter(|_| is_kept));
@@ -57,7 +57,8 @@ fn table(theirs: &Element, has_headings: bool, theme: &Theme) -> Option<SheetTab
     let mut range = range(&theirs.start)?;
     range.first_row = range.first_row.checked_sub(usize::from(!has_headings))?;
     let style = theirs.child("tableStyleInfo").and_then(|style| style.attribute("name")).unwrap_or_default();
-    // Each group of seven styles has one in the text color, followed by the six accent colors.
+    // Built-in styles come in groups of seven: one for the text color, then one for each of the six accent
+    // colors.
     let place = style
         .trim_start_matches(char::is_alphabetic)
         .parse()
@@ -85,7 +86,7 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet) -> Vec<String> {
             .set_style(style(&table.style))
             .set_autofilter(sheet.filter.as_ref().is_some_and(|filter| filter.range.overlaps(&table.range)));
         let (first_row, first_col, last_row, last_col) = corners(table.range);
-        // The writer uses memory for every cell.
+        // The xlsx writer allocates memory for every cell in the table.
         table.range.cells() <= SHEET_CELLS_MAX
             && out.add_table(first_row, first_col, last_row, last_col, &theirs).is_ok()
     };

@@ -8,7 +8,7 @@ use rustidocs_sheet::formula::{shift, to_absolute};
 use super::address::{corners, ranges};
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, flag};
 
 /// Maximum number of ranges written per list.
@@ -27,10 +27,10 @@ pub(super) fn read(
                 .into_iter()
                 .filter_map(|name| theirs.attribute(name))
                 .any(|text| !text.is_empty());
-            losses.add(Lost::RuleDetails, usize::from(has_message));
+            losses.add(LossKind::RuleDetails, usize::from(has_message));
             found.extend(lists);
         }
-        None => losses.add(Lost::InputRules, 1),
+        None => losses.add(LossKind::InputRules, 1),
     })?;
     Ok(found)
 }
@@ -60,7 +60,7 @@ fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
 /// Writes the lists of a sheet.
 pub(super) fn write(out: &mut Worksheet, lists: &[ImportedValidation], losses: &mut Losses) {
     for (place, list) in lists.iter().enumerate() {
-        losses.add(Lost::InputRules, usize::from(write_list(out, list, &lists[place + 1..]).is_none()));
+        losses.add(LossKind::InputRules, usize::from(write_list(out, list, &lists[place + 1..]).is_none()));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Writes a file.
+//! Writes xlsx files.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{Cursor, Read, Write};
@@ -22,7 +22,7 @@ use super::{
     tables, validations,
 };
 use crate::FileError;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::damaged;
 
 /// Maximum sheet name length in UTF-16 code units.
@@ -70,13 +70,13 @@ pub(crate) fn write(
     let mut ranges = formula::range_names(&book.names);
     ranges.extend(book.sheets.iter().flat_map(|sheet| &sheet.tables).map(|table| table.name.to_uppercase()));
     let mut file = rust_xlsxwriter::Workbook::new();
-    // The zip epoch instead of the current time, so that equal content gives equal bytes.
+    // Use the zip epoch instead of the current time, so that identical content produces identical files.
     let created = ExcelDateTime::from_ymd(1980, 1, 1).map_err(damaged)?;
     file.set_properties(&DocProperties::new().set_creation_datetime(&created));
     file.set_zip_compression_level(COMPRESSION_LEVEL);
     let mut tables = Tables { workbook, names: &names, plain: Vec::new() };
     for (sheet, own) in book.sheets.iter().zip(workbook.sheets()) {
-        losses.add(Lost::Charts, own.charts().count() - sheet.charts.len());
+        losses.add(LossKind::Charts, own.charts().count() - sheet.charts.len());
         let out = file.add_worksheet();
         let printed = ["Print_Area", "Print_Titles"].map(|name| workbook.range_by_name_prefix(own, name));
         settings::write(out, sheet, &book.styles, printed, &mut losses).map_err(damaged)?;
@@ -85,7 +85,7 @@ pub(crate) fn write(
         }
         tables.plain.extend(tables::write(out, sheet));
     }
-    losses.add(Lost::Tables, tables.plain.len());
+    losses.add(LossKind::Tables, tables.plain.len());
     let (mut has_marks, mut merged) = (false, 0);
     for (sheet, out) in book.sheets.iter().zip(file.worksheets_mut()) {
         let writer = Writer {
@@ -107,12 +107,12 @@ pub(crate) fn write(
     {
         let formula = tables.to_file_syntax(formula, None);
         let is_refused = !formula::can_be_written(&formula) || file.define_name(name, &formula).is_err();
-        losses.add(Lost::Names, usize::from(is_refused));
+        losses.add(LossKind::Names, usize::from(is_refused));
     }
     let bytes = file.save_to_buffer().map_err(damaged)?;
     let marks = ("xl/worksheets/", TEXT_MARK, "");
     let bytes = if has_marks { replace_in_parts(&bytes, marks)? } else { bytes };
-    // `rust_xlsxwriter` has no such setting.
+    // `rust_xlsxwriter` has no setting for iterative calculation.
     let iteration = ("xl/workbook.xml", "<calcPr ", "<calcPr iterate=\"1\" ");
     Ok((if workbook.is_iteration_enabled() { replace_in_parts(&bytes, iteration)? } else { bytes }, losses))
 }
@@ -135,7 +135,7 @@ impl Tables<'_> {
         structured::with_addresses(formula.to_owned(), self.workbook, row, push_name)
     }
 
-    /// Like the above, but with table references in file syntax.
+    /// Like `with_addresses`, but converts table references to xlsx syntax.
     fn to_file_syntax(&self, formula: &str, row: Option<usize>) -> String {
         structured::replace(formula.to_owned(), |reference| {
             let is_there = |(_, table): &(&Sheet, &rustidocs_sheet::SheetTable)| {
@@ -164,7 +164,7 @@ fn sheet_names(workbook: &Workbook, losses: &mut Losses) -> BTreeMap<SheetId, St
             name = cut(NAME_UNITS_MAX - ending.len()) + &ending;
             number += 1;
         }
-        losses.add(Lost::SheetNames, usize::from(name != sheet.name()));
+        losses.add(LossKind::SheetNames, usize::from(name != sheet.name()));
         names.insert(sheet.id().clone(), name);
     }
     names
@@ -228,7 +228,7 @@ impl Writer<'_> {
         self.write_merges(out, &styles)?;
         let arrays: HashMap<Position, &CellRange> =
             self.sheet.arrays.iter().map(|range| (first_cell(range), range)).collect();
-        // An array formula also writes to the cells it fills, so write those afterward.
+        // Writing an array formula overwrites the cells in its range, so write those cells afterward.
         let (formulas, others): (Vec<&ImportedCell>, Vec<&ImportedCell>) =
             self.sheet.cells.iter().partition(|cell| arrays.contains_key(&cell.at));
         for cell in formulas.into_iter().chain(others) {
@@ -276,7 +276,7 @@ impl Writer<'_> {
     fn write_groups(&self, out: &mut Worksheet) -> Result<(), XlsxError> {
         for (DimensionRange { axis, at, count }, collapsed) in &self.sheet.groups {
             let last = at + count - 1;
-            // xlsx flags the row or column after a collapsed group.
+            // xlsx stores the collapsed flag on the row or column that follows the group.
             let collapsed = *collapsed && last + 1 < axis.count();
             let (first_row, last_row, first_col, last_col) =
                 (*at as u32, last as u32, *at as u16, last as u16);
@@ -293,7 +293,7 @@ impl Writer<'_> {
     fn write_notes(&mut self, out: &mut Worksheet) -> Result<(), XlsxError> {
         for note in &self.sheet.notes {
             let text = truncate_utf16(&note.text, NOTE_UNITS_MAX);
-            self.losses.add(Lost::LongTexts, usize::from(text.len() < note.text.len()));
+            self.losses.add(LossKind::LongTexts, usize::from(text.len() < note.text.len()));
             // The text already includes every author's name.
             let made = Note::new(text)
                 .set_author(truncate_utf16(&note.author, AUTHOR_UNITS_MAX))
@@ -312,7 +312,7 @@ impl Writer<'_> {
         for range in &self.sheet.merges {
             let merged = self.merged.saturating_add(range.cells());
             if merged > SHEET_CELLS_MAX {
-                self.losses.add(Lost::Merges, 1);
+                self.losses.add(LossKind::Merges, 1);
                 continue;
             }
             *self.merged = merged;
@@ -321,7 +321,7 @@ impl Writer<'_> {
             match out.merge_range(first_row, first_col, last_row, last_col, "", format) {
                 Ok(_) => {}
                 // Two users may have merged the same cells.
-                Err(XlsxError::MergeRangeOverlaps(..)) => self.losses.add(Lost::Merges, 1),
+                Err(XlsxError::MergeRangeOverlaps(..)) => self.losses.add(LossKind::Merges, 1),
                 Err(error) => return Err(error),
             }
         }
@@ -341,7 +341,7 @@ impl Writer<'_> {
             table.range.first_row == cell.at.row && table.range.contains((cell.at.row, cell.at.col))
         });
         if let Some(name) = table.and_then(|table| table.columns.get(cell.at.col - table.range.first_col)) {
-            self.losses.add(Lost::Formulas, usize::from(cell.formula.is_some()));
+            self.losses.add(LossKind::Formulas, usize::from(cell.formula.is_some()));
             return out.write_string_with_format(row, col, name, format.unwrap_or(&Format::new())).map(drop);
         }
         if let Some(typed) = &cell.formula {
@@ -366,7 +366,7 @@ impl Writer<'_> {
                 };
                 return Ok(());
             }
-            self.losses.add(Lost::Formulas, 1);
+            self.losses.add(LossKind::Formulas, 1);
         }
         match (&cell.value, format) {
             (CellInput::Number(number, _), None) => out.write_number(row, col, *number)?,
@@ -379,7 +379,7 @@ impl Writer<'_> {
             }
             (CellInput::Text(text) | CellInput::Formula(text), format) => {
                 let kept = truncate_utf16(text, TEXT_UNITS_MAX);
-                self.losses.add(Lost::LongTexts, usize::from(kept.len() < text.len()));
+                self.losses.add(LossKind::LongTexts, usize::from(kept.len() < text.len()));
                 match format {
                     None => out.write_string(row, col, kept)?,
                     Some(format) => out.write_string_with_format(row, col, kept, format)?,

@@ -1,7 +1,8 @@
 //! Cleans up markup that several users inserted at the same place (docs/decisions/colliding-markup.md).
 //!
-//! Any peer can delete a duplicate, because all of them keep the same copy. Only the author of a marker or
-//! row inserts anything. Document positions here are character offsets.
+//! Any peer can delete duplicate markup, because all peers choose the same occurrence to keep. Repairs that
+//! insert text are only made by the author of the marker or row. Positions in this module are character
+//! offsets.
 
 mod state;
 mod table_diff;
@@ -20,8 +21,8 @@ use crate::formats::line_marker;
 use crate::lines::{Prefix, leading_run_len};
 use crate::tables::{is_delimiter_row, is_row};
 
-/// Maximum number of changes examined per update, and of delimiters per line. Each costs a search through the
-/// document's edits.
+/// Maximum number of changes examined per update, and of delimiters examined per line. Each one requires a
+/// search through the document's edits.
 const CHANGES_MAX: usize = 500;
 const DELIMITERS_MAX: usize = 64;
 
@@ -38,7 +39,7 @@ const PAIRS: [(&str, &str); 6] =
 
 /// The source of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cause {
+pub enum ChangeCause {
     /// Updates from other users.
     Remote,
     /// The updates that this editor missed while it was offline or closed.
@@ -50,8 +51,9 @@ pub enum Cause {
     },
 }
 
-/// Repairs a document that `steps` have just changed from `before`. Returns the change to show and publish,
-/// or `None` if nothing collided. After an undo, publish both in one update, or peers will repair it too.
+/// Repairs a document after `steps` were applied to the text `before`. Returns the change to display and
+/// publish, or `None` if there was no conflicting markup. After an undo, publish the undo and the repair as
+/// one update, or peers will also attempt the repair.
 ///
 /// # Errors
 ///
@@ -60,7 +62,7 @@ pub fn repair(
     document: &mut TextDocument,
     before: &VisibleText,
     steps: &[Delta],
-    cause: Cause,
+    cause: ChangeCause,
     memory: &mut TableRepairState,
 ) -> Result<Option<TextChange>, EnginePanic> {
     let (text, changes) = (document.visible(), changes(before, steps));
@@ -74,7 +76,7 @@ pub fn repair(
         let line = Line::from_document(text, number);
         repair.block_markers(&line);
         repair.checkbox(&line);
-        if number > 0 && matches!(cause, Cause::Undo { .. }) {
+        if number > 0 && matches!(cause, ChangeCause::Undo { .. }) {
             repair.first_number(&Line::from_document(text, number - 1), &line);
         }
         if number + 1 < text.lines() {
@@ -93,7 +95,7 @@ pub fn repair(
 
     let (mut splices, mut done) = (tables::plan(document, before, steps, &changes, cause, memory), 0);
     // Text recovered on behalf of other users must survive this user's next undo.
-    let is_own = splices.is_empty() || cause == Cause::Remote;
+    let is_own = splices.is_empty() || cause == ChangeCause::Remote;
     splices.extend(repair.splices);
     splices.sort_by_key(|(range, _)| (range.start, range.end));
     splices.retain(|(range, _)| (done <= range.start).then(|| done = range.end).is_some());
@@ -104,7 +106,7 @@ pub fn repair(
 struct Change {
     /// The new characters.
     inserted: Range<usize>,
-    /// The text that they replace, and its position before the change.
+    /// The replaced text, and its position before the change.
     deleted: String,
     old_start: usize,
 }
@@ -163,12 +165,13 @@ struct Pair {
 struct Repair<'a> {
     document: &'a TextDocument,
     changes: &'a [Change],
-    cause: Cause,
+    cause: ChangeCause,
     splices: Vec<(Range<usize>, String)>,
 }
 
 impl Repair<'_> {
-    /// Repairs `## ## Title`, doubled indentation, and a marker that concurrent text pushed into the line.
+    /// Repairs duplicate markers (`## ## Title`), doubled indentation, and markers that a concurrent
+    /// insertion pushed away from the start of the line.
     fn block_markers(&mut self, line: &Line) {
         let prefix = Prefix::parse(&line.text);
         let lead = line.start + prefix.lead.len();
@@ -178,7 +181,7 @@ impl Repair<'_> {
         }
         let first = line.start + leading_run_len(&line.text, " \t");
         // Undoing a marker or check mark that another user has since replaced must not restore the older one.
-        if self.cause == (Cause::Undo { had_insertions: true })
+        if self.cause == (ChangeCause::Undo { had_insertions: true })
             && let Some(restored) = self.changes.iter().find(|it| it.inserted.start == first)
             && self.changes.iter().all(|it| it.deleted.is_empty())
         {
@@ -221,7 +224,8 @@ impl Repair<'_> {
         }
     }
 
-    /// Repairs a restored number on an item that another user has nested. Such a list must start at 1.
+    /// Fixes the number restored on a list item that another user has since indented. A nested list must
+    /// start at 1.
     fn first_number(&mut self, above: &Line, line: &Line) {
         let [outer, inner] = [above, line].map(|line| Prefix::parse(&line.text));
         let start = line.start + inner.lead.len();
@@ -235,8 +239,8 @@ impl Repair<'_> {
         }
     }
 
-    /// Ends our text with a blank line if another user's block has turned it into a paragraph above a list.
-    /// Only an item numbered 1 can interrupt a paragraph.
+    /// Adds a blank line after the local user's text if another user's block has turned it into a paragraph
+    /// directly above a list. In Markdown, only an item numbered 1 can interrupt a paragraph.
     fn swallowed_item(&mut self, line: &Line, below: &Line) {
         if !["", "1"].contains(&Prefix::parse(&below.text).digits())
             && !line.text.trim().is_empty()
@@ -261,7 +265,7 @@ impl Repair<'_> {
         }
     }
 
-    /// Removes a check mark whose checkbox was deleted around it.
+    /// Removes a check mark that was left behind when its checkbox was deleted.
     fn stranded_check_marks(&mut self) {
         for [left, right] in self.changes.array_windows() {
             let (between, line) = (left.inserted.end..right.inserted.start, left.deleted.rsplit('\n').next());
@@ -287,7 +291,8 @@ impl Repair<'_> {
         }
     }
 
-    /// Finds the pairs that open on a line, if it has gained a delimiter or a line break.
+    /// Finds the delimiter pairs that open on a line, if a delimiter or line break was inserted into that
+    /// line.
     fn pairs(&self, line: &Line) -> Vec<Pair> {
         let is_relevant = |Change { inserted, .. }: &Change| {
             let part = inserted.start.max(line.start.saturating_sub(1))..inserted.end.min(line.end + 1);
@@ -352,7 +357,7 @@ impl Repair<'_> {
         }
     }
 
-    /// Nests two overlapping pairs properly, or removes one if they cannot both stay.
+    /// Fixes the nesting of two overlapping delimiter pairs, or removes one pair if they are incompatible.
     fn overlap(&mut self, first: &Pair, second: &Pair) {
         let meet = |left: &Range<usize>, right: &Range<usize>| Some(left.end).filter(|at| *at == right.start);
         let (openers, closers) = (meet(&first.opener, &second.opener), meet(&first.closer, &second.closer));
@@ -364,7 +369,7 @@ impl Repair<'_> {
                 second
             });
         }
-        // Inside a longer code span, the delimiters of another format would show.
+        // The other format's delimiters would be displayed literally inside the extended code span.
         for (code, inner) in [(first, second), (second, first)] {
             let is_inside = code.mark == "`" && inner.mark != FENCE && inner.closer.end < code.closer.start;
             if is_inside && openers.is_some_and(|at| self.collides(at, false)) {
@@ -381,7 +386,7 @@ impl Repair<'_> {
             return;
         }
         let between = self.document.visible().slice(first.opener.end..second.opener.start);
-        // A link moves out together with the formats that its author put around it.
+        // When a link is moved outward, any formatting that its author wrapped around it moves too.
         let is_wrapped_link = second.mark == LINK
             && leading_run_len(&between, "*~") == between.len()
             && self.document.author(first.opener.end) == self.document.author(second.opener.start);
@@ -403,13 +408,13 @@ impl Repair<'_> {
         } else if self.changes.iter().any(|it| it.inserted.contains(&first.closer.start))
             && self.is_own(second.opener.start)
         {
-            // Our format ends inside the other one, and resumes after it.
+            // Close the local user's format inside the overlapping format, and reopen it afterward.
             let resumes = first.closer.end + usize::from(self.has(first.closer.end, " "));
             self.splices.extend([first.closer.start, resumes].map(|at| (at..at, second.mark.to_owned())));
         }
     }
 
-    /// Removes a pair, unless it is a link whose URL has been entered.
+    /// Removes a delimiter pair, unless it belongs to a link whose URL has been entered.
     fn remove(&mut self, Pair { mark, opener, closer }: &Pair) {
         if *mark != LINK || self.has(closer.start, NEW_LINK_END) {
             self.delete(opener.clone());
@@ -417,7 +422,8 @@ impl Repair<'_> {
         }
     }
 
-    /// Moves a delimiter if this user inserted it. Otherwise its author's editor moves it.
+    /// Moves a delimiter if the local user inserted it. Otherwise, the move is left to the client that
+    /// inserted it.
     fn relocate(&mut self, delimiter: &Range<usize>, to: usize) {
         if self.is_own(delimiter.start) {
             self.splices.push((to..to, self.document.visible().slice(delimiter.clone())));
@@ -425,15 +431,15 @@ impl Repair<'_> {
         }
     }
 
-    /// Returns true if this change made two insertions collide at `at`. An undo leaves no trace of a
-    /// collision, so the caller must determine whether the current markup `is_meaningless`.
+    /// Returns true if this change caused two insertions to collide at `at`. Collisions caused by undo cannot
+    /// be detected, so the caller sets `is_meaningless` if the resulting markup makes no sense.
     fn collides(&self, at: usize, is_meaningless: bool) -> bool {
         match self.cause {
-            Cause::Remote | Cause::Reconnect => {
+            ChangeCause::Remote | ChangeCause::Reconnect => {
                 self.changes.iter().any(|it| it.inserted.start <= at && at <= it.inserted.end)
                     && self.document.collision(at).is_some()
             }
-            Cause::Undo { .. } => {
+            ChangeCause::Undo { .. } => {
                 let is_edge = |it: &Change| {
                     !it.inserted.is_empty() && [it.inserted.start, it.inserted.end].contains(&at)
                 };

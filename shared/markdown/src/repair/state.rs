@@ -19,7 +19,8 @@ pub struct TableRepairState {
     rows: VecDeque<DeletedRow>,
     /// True once another user has changed a table. Until then, undo needs no repair.
     pub(super) is_shared: bool,
-    /// True once such a change has arrived live. Until then, any text may be from this user's last session.
+    /// True once another user's table change has been received in real time. Until then, any text may come
+    /// from the local user's previous session.
     pub(super) is_live: bool,
 }
 

@@ -1,14 +1,14 @@
 //! A table diff, as a single grid containing both deleted and inserted text.
 //!
-//! Commands insert and delete a cell with its leading pipe, and a row with its leading line break. Text that
-//! remains inside a deleted cell or row is *stranded*: the user who deleted it had not seen it.
+//! Commands insert and delete a cell together with its leading pipe, and a row together with its leading line
+//! break. Text is *stranded* if it was inserted into a cell or row that another user concurrently deleted.
 
 use std::iter::repeat_n;
 use std::ops::Range;
 
 use rustidocs_document::text::{Delta, VisibleText};
 
-/// The effect of a change on a character, cell or row.
+/// How a change affected a character, cell or row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DiffStatus {
     Kept,
@@ -37,8 +37,8 @@ pub(super) struct DiffRow<'a> {
     pub(super) tail: Segment<'a>,
 }
 
-/// Returns the characters of the old `range`, and those that were inserted in it or at its ends. The first
-/// one is a placeholder for the line break before them.
+/// Returns the characters in the old `range`, plus any that were inserted inside it or at either end. The
+/// first element is a placeholder for the preceding line break.
 pub(super) fn diff(before: &VisibleText, steps: &[Delta], range: Range<usize>) -> Vec<DiffChar> {
     let (mut chars, mut old, mut new) = (vec![DiffChar { value: '\n', fate: DiffStatus::Kept, at: 0 }], 0, 0);
     for step in steps.iter().chain([&Delta::Retain(before.len())]) {
@@ -83,7 +83,7 @@ impl Segment<'_> {
         self.0[0].fate
     }
 
-    /// Returns its range after the change.
+    /// Returns the segment's range after the change.
     pub(super) fn range(self) -> Range<usize> {
         let last = self.0[self.0.len() - 1];
         self.0[0].at..last.at + usize::from(last.fate != DiffStatus::Deleted)
@@ -101,12 +101,13 @@ impl Segment<'_> {
         self.text(|it| it.fate != DiffStatus::Deleted)
     }
 
-    /// Returns true if `copy` has the text that was deleted here, with or without the stranded text.
+    /// Returns true if `copy` matches the text deleted from this segment, with or without any concurrently
+    /// inserted text.
     pub(super) fn matches(self, copy: Segment<'_>) -> bool {
         [self.text(|it| it.fate == DiffStatus::Deleted), self.before()].contains(&copy.after())
     }
 
-    /// Returns true if it was deleted entirely, unlike a cell that only lost its pipe.
+    /// Returns true if the whole segment was deleted, not just its leading pipe.
     pub(super) fn is_fully_deleted(self) -> bool {
         self.status() == DiffStatus::Deleted
             && self.0[1..].iter().any(|it| it.fate == DiffStatus::Deleted)

@@ -1,7 +1,8 @@
 //! Repairs a table whose rows or columns were inserted, moved or deleted concurrently with another edit.
 //!
-//! Yjs cannot move text, so a move deletes cells and inserts copies. Stranded text is moved to an exact copy.
-//! If there is none, its row or column is restored as its author saw it.
+//! Yjs cannot move text, so a move deletes cells and inserts copies. Text concurrently inserted into a
+//! deleted cell is transferred to an exact copy of that cell. If there is no copy, the row or column is
+//! restored as it appeared to the text's author.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -10,14 +11,14 @@ use rustidocs_document::text::{Delta, VisibleText};
 
 use super::table_diff::DiffStatus::{Deleted, Inserted, Kept};
 use super::table_diff::{DiffChar, DiffRow, Segment, diff, rows};
-use super::{Cause, Change, Line, TableRepairState};
+use super::{Change, ChangeCause, Line, TableRepairState};
 use crate::tables::{NEW_CELL, cells, is_delimiter_row, is_row};
 
 /// Maximum size of a table to repair.
 const TABLE_CHARS_MAX: usize = 200_000;
 const COLUMNS_MAX: usize = 128;
 
-/// Starts a row for stranded text whose author may have left.
+/// Prefix for a new row that holds text recovered from a deleted row, whose author may be offline.
 const RESCUE_ROW: &str = "\n|";
 
 type Splices = Vec<(Range<usize>, String)>;
@@ -28,20 +29,20 @@ pub(super) fn plan(
     before: &VisibleText,
     steps: &[Delta],
     changes: &[Change],
-    cause: Cause,
+    cause: ChangeCause,
     memory: &mut TableRepairState,
 ) -> Splices {
     let (mut splices, mut done) = (Splices::new(), 0);
     for change in changes {
         let number = before.line_and_column(change.old_start).0;
-        // Stranded text can precede the first pipe.
+        // Text left over from a deleted cell or row can precede the first pipe.
         let row = |number| {
             Some(Line::from_document(before, number))
                 .filter(|line| is_row(&line.text) || line.text.ends_with('|'))
         };
         let Some(line) = row(number).filter(|line| line.start >= done) else { continue };
-        memory.is_shared |= !matches!(cause, Cause::Undo { .. });
-        memory.is_live |= cause == Cause::Remote;
+        memory.is_shared |= !matches!(cause, ChangeCause::Undo { .. });
+        memory.is_live |= cause == ChangeCause::Remote;
         let has_pipe =
             change.deleted.contains('|') || document.visible().slice(change.inserted.clone()).contains('|');
         if has_pipe || change.old_start + change.deleted.chars().count() >= line.end {
@@ -64,20 +65,20 @@ pub(super) fn plan(
 /// A column in the repaired table.
 #[derive(Clone, Copy)]
 struct Column {
-    /// Its index in the diff.
+    /// The column's index in the diff.
     index: usize,
-    /// Its index before the change.
+    /// The column's index before the change.
     source: Option<usize>,
 }
 
 struct TableRepair<'a> {
     document: &'a TextDocument,
-    cause: Cause,
+    cause: ChangeCause,
     rows: &'a [DiffRow<'a>],
     header: &'a DiffRow<'a>,
     /// True if this editor also recovers other authors' text.
     rescues_all: bool,
-    /// False if all rows are well formed now, so that none can have been stranded.
+    /// False if all rows are now well formed, which means that no deleted row left text behind.
     is_damaged: bool,
     columns: Vec<Column>,
     splices: Splices,
@@ -87,7 +88,7 @@ impl<'a> TableRepair<'a> {
     /// Returns `None` unless the header and delimiter rows changed in lockstep, as they do for a command.
     fn new(
         document: &'a TextDocument,
-        cause: Cause,
+        cause: ChangeCause,
         rows: &'a [DiffRow<'a>],
         memory: &TableRepairState,
         is_damaged: bool,
@@ -106,7 +107,7 @@ impl<'a> TableRepair<'a> {
             cause,
             rows,
             header,
-            rescues_all: matches!(cause, Cause::Undo { .. }) || !memory.is_live,
+            rescues_all: matches!(cause, ChangeCause::Undo { .. }) || !memory.is_live,
             is_damaged,
             columns: Vec::new(),
             splices: Vec::new(),
@@ -163,7 +164,7 @@ impl<'a> TableRepair<'a> {
         self.columns = columns;
     }
 
-    /// Recovers a row's stranded text from deleted columns.
+    /// Recovers text that was concurrently typed into this row's deleted columns.
     fn rescue_cells(&mut self, row: &DiffRow<'_>) {
         for (index, cell) in row.cells.iter().copied().enumerate().filter(|(_, cell)| cell.is_fully_deleted())
         {
@@ -176,7 +177,7 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Applies the column changes to a row their author had not seen.
+    /// Applies column changes to a row that was added concurrently with them.
     fn catch_up(&mut self, row: &DiffRow<'_>) {
         for (index, fate) in self.header.statuses().into_iter().enumerate() {
             let cell = |index| row.cells[self.old_index(index)];
@@ -191,19 +192,19 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Recovers stranded text from a deleted row.
+    /// Recovers text that was concurrently typed into a deleted row.
     fn rescue_row(&mut self, index: usize, memory: &mut TableRepairState) {
         let row = &self.rows[index];
         let cells = Vec::from_iter(self.columns.iter().map(|it| Some(row.cells[self.old_index(it.source?)])));
         let texts =
             String::from_iter(cells.iter().map(|cell| cell.map_or(NEW_CELL.into(), |it| self.own_text(it))));
-        // Any extra cells are text stranded after this row.
+        // Any extra cells are leftover text that ended up after this row.
         let tail =
             if row.cells.len() == self.old_index(usize::MAX) { self.own_text(row.tail) } else { "|".into() };
         let whole = format!("{}{texts}{tail}", row.whole.before().split('|').next().unwrap_or_default());
         let copies = || self.rows.iter().filter(|row| row.whole.status() == Inserted);
         let is_undone_move = |other: &usize| {
-            matches!(self.cause, Cause::Undo { .. })
+            matches!(self.cause, ChangeCause::Undo { .. })
                 && self.rows.iter().filter(|row| row.whole.status() != Kept).count() == 2
                 && other.abs_diff(index) > 1
                 && memory
@@ -211,7 +212,7 @@ impl<'a> TableRepair<'a> {
                     .any(|it| it.original == self.rows[*other].whole.after())
         };
         if copies().any(|copy| copy.whole.after() == whole) {
-            // Nothing was stranded, or the user who performed the undo already repaired it.
+            // Either no text was left behind, or the user who performed the undo already repaired the row.
         } else if let Some(other) =
             self.rows.iter().position(|it| it.whole.status() == Inserted).filter(is_undone_move)
         {
@@ -225,7 +226,8 @@ impl<'a> TableRepair<'a> {
         self.remove_stranded(row.whole);
     }
 
-    /// Adds a deleted row's stranded text to `copy`. Returns false if that is another row, or differs.
+    /// Transfers text left behind in a deleted row to `copy`. Returns false if `copy` is an unrelated row or
+    /// its content differs.
     fn merge_row(&mut self, cells: &[Option<Segment<'_>>], whole: &str, copy: &DiffRow<'_>) -> bool {
         let (mut others, mut pairs, mut next) = (copy.cells.clone(), Vec::new(), 0);
         let (old, added): (Vec<Segment<'_>>, Vec<_>) =
@@ -235,7 +237,8 @@ impl<'a> TableRepair<'a> {
             pairs.push((cell, others.remove(index)));
             next = index;
         }
-        // The author of the copy adds the cells of new and moved columns, but not what was typed in them.
+        // The client that copied the row adds cells for new and moved columns, but does not add the text
+        // typed into them.
         let is_known = |text: String| is_blank(&text) || others.iter().any(|other| other.after() == text);
         if added.into_iter().map(|cell| self.stranded(cell)).all(is_known) {
             pairs.into_iter().for_each(|(cell, copy)| self.transfer_stranded(cell, copy));
@@ -250,7 +253,7 @@ impl<'a> TableRepair<'a> {
     /// Keeps this user's deleted rows in sync with the columns, and fixes up any row that is restored.
     fn update_deleted(&mut self, memory: &mut TableRepairState) {
         let mut deleted = memory.within(self.document, self.extent());
-        if !matches!(self.cause, Cause::Undo { .. }) {
+        if !matches!(self.cause, ChangeCause::Undo { .. }) {
             let sources = self.columns.iter().map(|column| Some(self.old_index(column.source?)));
             deleted.for_each(|row| row.rearrange(self.old_index(usize::MAX), sources.clone()));
         } else if let [restored] =
@@ -267,12 +270,12 @@ impl<'a> TableRepair<'a> {
     fn clear_tail(&mut self, row: &DiffRow<'_>) {
         let Range { start, end } = row.tail.range();
         let is_stranded =
-            self.cause != Cause::Remote && self.matches_header(row) && self.has_stranded_tail(row);
+            self.cause != ChangeCause::Remote && self.matches_header(row) && self.has_stranded_tail(row);
         match self.cause {
-            Cause::Undo { .. } if is_stranded => self.delete(start + 1..end),
-            Cause::Reconnect if is_stranded => self.insert(start + 1, RESCUE_ROW.into()),
-            // Its author has since moved it to the right place.
-            Cause::Remote
+            ChangeCause::Undo { .. } if is_stranded => self.delete(start + 1..end),
+            ChangeCause::Reconnect if is_stranded => self.insert(start + 1, RESCUE_ROW.into()),
+            // The author of the recovered text has since moved it to the right place.
+            ChangeCause::Remote
                 if row.whole.after() == RESCUE_ROW && row.tail.0.len() > 1 && self.is_own(start) =>
             {
                 self.delete(row.whole.range())
@@ -281,7 +284,7 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Removes the second copy of a row or column that two users have moved.
+    /// Removes the duplicate created when two users move the same row or column.
     fn remove_duplicates(&mut self) {
         let (rows, document) = (self.rows, self.document);
         let is_double = |first: Segment<'_>, second: Segment<'_>| {
@@ -306,7 +309,7 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Inserts a cell's stranded text into its copy.
+    /// Transfers text left behind in a deleted cell to the copy of that cell.
     fn transfer_stranded(&mut self, cell: Segment<'_>, copy: Segment<'_>) {
         let mut at = copy.range().start;
         if cell.matches(copy) && cell.before() != copy.after() {
@@ -410,7 +413,7 @@ fn deletes_whole_parts(rows: &[DiffRow<'_>]) -> bool {
 fn is_damaged(table: &str) -> bool {
     let mut lines = table.trim_start().lines().take_while(|line| !line.is_empty());
     let width = |line: &str| cells(line, 0..line.len()).len();
-    // A cell that is stranded after the closing pipe can make up for a missing one.
+    // A leftover cell after the closing pipe can make a row with a missing cell appear complete.
     let has_stranded_cell = |line: &str| line.strip_suffix(NEW_CELL).is_some_and(|row| row.ends_with('|'));
     lines
         .next()

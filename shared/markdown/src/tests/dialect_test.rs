@@ -1,4 +1,4 @@
-//! Compares the events that the desktop app and the exports use with the web app's Read view.
+//! Checks that the parser used by the desktop app and for exports agrees with the web app's Read view.
 
 use pulldown_cmark::{Alignment, Event, Tag, TagEnd};
 use rustidocs_runtime::rng::Rng;
@@ -7,7 +7,7 @@ use rustidocs_runtime::testing::cases;
 use super::in_web_app;
 use crate::parse;
 
-/// Blocks, in which `@` stands for inline content.
+/// Block templates. `@` is a placeholder for inline content.
 const BLOCKS: &str = "@;@\n@;@  \n@;@\\\n@;# @;## @ ##;@\n===;---;- @;* @\n* @;- @\n  - @;- @\n  @;- [ ] @;- [x] @;\
     1. @\n1. @;3. @;0) @;1. @\n   1. @;> @;> @\n> @;> - @;```\n@\n```;| @ | @ |\n| --- | --- |\n| @ | @ |;\
     |  | @ |\n|:-:|--:| \n|  | @ |\n| @ |;@ | @\n-|-\n@ | @ | @;> | @ |\n> |---|\n> | @ |;- @\n  | @ |\n  |---|";

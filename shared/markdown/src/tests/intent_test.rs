@@ -1,10 +1,11 @@
 //! Runs every pair of commands concurrently, in Rust and TypeScript, and checks that user intent is
 //! preserved.
 //!
-//! Each word is unique. A user's intent is how the words looked on their screen before syncing. Afterward,
-//! every word must appear once, every changed property must have a value one of the users chose, the rest
-//! must be unchanged, and no markup may be visible. If an edit collides with a move or deletion of its table
-//! row or column, that row or column may remain or be duplicated, which every user can see.
+//! Every word in a test document is unique. Each user's expected result is taken from how their replica
+//! rendered the words before syncing. After syncing, every word must appear exactly once, every changed
+//! property must have a value set by one of the users, all other properties must be unchanged, and no markup
+//! may be visible. If an edit conflicts with a move or deletion of its table row or column, that row or
+//! column is allowed to remain or be duplicated, since the result is visible to all users.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,7 +53,7 @@ struct User {
     memory: TableRepairState,
 }
 
-/// Returns the changes of an action, or `None` if it does not apply.
+/// Returns the changes made by an action, or `None` if the action is not applicable.
 fn perform(text: &str, (anchor, head, name, typed): &Action) -> Option<MarkdownEdit> {
     let selection = Selection { anchor: *anchor, head: *head };
     let mut edit = match COMMANDS.iter().find(|(known, _)| known == name) {
@@ -70,7 +71,7 @@ fn is_cut(name: &str) -> bool {
 }
 
 impl User {
-    fn repair(&mut self, before: &VisibleText, steps: &[Delta], cause: Cause) {
+    fn repair(&mut self, before: &VisibleText, steps: &[Delta], cause: ChangeCause) {
         self.outbox.extend(
             repair(&mut self.document, before, steps, cause, &mut self.memory).unwrap().map(|it| it.update),
         );
@@ -84,7 +85,7 @@ fn reconnect(users: &mut [User]) {
     let before = offline.document.visible().clone();
     let (steps, _) = offline.document.apply(&[&online[0].document.document().snapshot().unwrap()]);
     offline.outbox = vec![yrs::merge_updates_v1(&offline.outbox).unwrap()];
-    offline.repair(&before, &steps, Cause::Reconnect);
+    offline.repair(&before, &steps, ChangeCause::Reconnect);
     synchronize(users);
 }
 
@@ -96,7 +97,7 @@ fn synchronize(users: &mut [User]) {
                 for (_, user) in users.iter_mut().enumerate().filter(|(index, _)| *index != sender) {
                     let before = user.document.visible().clone();
                     let (steps, _) = user.document.apply(&[update]);
-                    user.repair(&before, &steps, Cause::Remote);
+                    user.repair(&before, &steps, ChangeCause::Remote);
                 }
             }
         }
@@ -127,7 +128,11 @@ impl Round {
             let (before, user) = (users[*index].document.visible().clone(), &mut users[*index]);
             if let Some(undone) = user.document.undo().unwrap() {
                 user.outbox.push(undone.update);
-                user.repair(&before, &undone.steps, Cause::Undo { had_insertions: undone.had_insertions });
+                user.repair(
+                    &before,
+                    &undone.steps,
+                    ChangeCause::Undo { had_insertions: undone.had_insertions },
+                );
                 user.outbox = vec![yrs::merge_updates_v1(&user.outbox).unwrap()];
             }
             synchronize(&mut users);
@@ -147,7 +152,7 @@ impl Round {
             )
         };
         let views = self.users.iter().map(|it| own_view(it)).collect::<Result<Vec<_>, _>>()?;
-        // Toggling a property off and back on also counts as user intent.
+        // Toggling a property off and back on also counts as a deliberate change.
         let halfway =
             self.users.iter().map(|it| own_view(&it[..it.len() / 2])).collect::<Result<Vec<_>, _>>()?;
         let keys: BTreeSet<_> = views.iter().chain([&initial, &actual]).flat_map(Appearance::keys).collect();
@@ -169,11 +174,12 @@ impl Round {
                 .collect();
             let mut meant: Vec<_> = changers
                 .iter()
-                // Undoing a move copies other users' text, so they can no longer undo it.
+                // Undoing a move reinserts other users' text as a copy, so those users can no longer undo
+                // their edits.
                 .filter(|it| !self.undoing.contains(it) || cuts > 0 && **it != self.undoing[0])
                 .map(|it| views[*it].get(key))
                 .collect();
-            // Indenting a numbered item writes its marker too, so that user may win.
+            // Indenting a numbered item also rewrites its marker, which may override another user's change.
             let is_renumbered = key.1 == "block" && self.indents_numbered_item();
             if changers.is_empty()
                 || changers.iter().any(|it| self.undoing.contains(it))
@@ -276,7 +282,7 @@ fn appearance(text: &str) -> Result<Appearance, String> {
     Ok(words)
 }
 
-/// Picks a position where a command has an effect and makes sense to its user.
+/// Picks a position where the command has an effect and a real user might plausibly run it.
 fn action(text: &str, name: &'static str, word: &str, random: &mut Rng) -> Option<(Action, String)> {
     let starts: Vec<_> = appearance(text)
         .ok()?
@@ -434,7 +440,8 @@ fn table_commands_keep_every_entry_in_its_row_and_column() {
     check_rounds(&names, &[TABLE], Some(cases(300, 30_000)));
 }
 
-/// Runs `count` rounds in which two users edit. Without a count, tries each pair once in each document.
+/// Runs `count` rounds of concurrent edits by two users. If `count` is omitted, tests every pair of commands
+/// once per document.
 fn check_rounds(names: &[&'static str], documents: &[&'static str], count: Option<usize>) {
     let seeds = 0..if count.is_some() { u64::MAX } else { (names.len().pow(2) * documents.len()) as u64 };
     let rounds: Vec<_> = seeds
@@ -526,7 +533,8 @@ fn table_rewritten_by_script_is_left_alone() {
             });
         let Some(update) = script.splice_all(hunks).unwrap() else { continue };
         let (steps, _) = document.apply(&[&update]);
-        repair(&mut document, &before, &steps, Cause::Reconnect, &mut TableRepairState::default()).unwrap();
+        repair(&mut document, &before, &steps, ChangeCause::Reconnect, &mut TableRepairState::default())
+            .unwrap();
         assert_eq!(document.visible().to_string(), after, "seed {seed}: {old:?} {steps:?}");
     }
 }

@@ -34,7 +34,7 @@ fn examples() -> Vec<(String, String)> {
     all
 }
 
-/// A document's elements in order, plus what the user sees with the caret at the end.
+/// Returns a document's elements in order, plus its rendered preview with the caret at the end.
 fn structure(text: &str) -> String {
     let mut all = spans(text, 0..text.len(), None);
     all.reverse();
@@ -53,8 +53,8 @@ fn structure(text: &str) -> String {
         })
     });
     let seen = render_preview(text, Selection { anchor: text.len(), head: text.len() });
-    // Spaces around hidden markup are invisible, and a table's symbol says nothing about the markup inside
-    // it.
+    // Spaces around hidden markup are invisible, and a table's placeholder symbol does not reflect the markup
+    // inside the table.
     names.collect::<String>() + &seen.split('▦').next().unwrap().replace([' ', '\t'], "")
 }
 

@@ -32,8 +32,8 @@ impl Address {
         self.port
     }
 
-    /// Parses an address reported by the node at `asked`. A node that does not know its own host reports only
-    /// the port, in which case the host of `asked` is used.
+    /// Parses an address reported by the node at `asked`. If the node reports only a port because its own
+    /// host is unknown, the host of `asked` is used.
     pub(crate) fn parse_relative_to(text: &str, asked: &Address) -> Result<Address, BadAddress> {
         match text.strip_prefix(':') {
             Some(port) if !port.contains(':') => format!("{}:{port}", asked.bracketed()).parse(),

@@ -1,5 +1,5 @@
-//! The primaries' capabilities and settings, which determine what *saved* means and whether anything can be
-//! reported as saved.
+//! Capabilities and settings of the primaries. They determine the durability guarantee for *saved* edits, and
+//! whether edits can be reported as saved at all.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,8 @@ use shared::resp::Value;
 /// How long a primary's probe results are cached.
 const KNOWN_FOR: Duration = Duration::from_secs(10);
 
-/// Cache lifetime for a primary with an unsafe setting, which is likely to be changed soon.
+/// Cache lifetime for the probe results of a primary with an unsafe setting. The setting is likely to be
+/// corrected soon.
 const UNSAFE_FOR: Duration = Duration::from_millis(500);
 
 /// Capabilities and settings of one primary.
@@ -25,30 +26,32 @@ const UNSAFE_FOR: Duration = Duration::from_millis(500);
 pub struct Capabilities {
     /// The server implementation.
     pub server: ServerFlavor,
-    /// True if it supports `WAITAOF` (Redis 7.2, Valkey, our node).
+    /// True if the server supports `WAITAOF` (Redis 7.2, Valkey, rustidocs-node).
     pub waitaof: bool,
-    /// True if it keeps an append-only log.
+    /// True if the server has the append-only log enabled.
     pub append_only: bool,
-    /// The log's fsync policy: `always`, `everysec` or `no`. `None` without permission to run `CONFIG`.
+    /// The log's fsync policy: `always`, `everysec` or `no`. `None` if the client lacks permission to run
+    /// `CONFIG`.
     pub append_fsync: Option<String>,
     /// The setting, if any, that prevents edits from being reported as saved.
     pub unsafe_setting: Option<UnsafeSetting>,
-    /// True if its last write to the log failed.
+    /// True if the server's last write to the append-only log failed.
     pub has_disk_error: bool,
 }
 
 /// Server implementations, which differ in their `WAITAOF` semantics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ServerFlavor {
-    /// Our node syncs its log for `WAITAOF`, regardless of fsync policy.
+    /// rustidocs-node, which fsyncs its log on `WAITAOF` regardless of the fsync policy.
     Ours,
-    /// Valkey 9.1 replies before its fsync under `appendfsync everysec`.
+    /// Valkey. With `appendfsync everysec`, version 9.1 replies before the fsync completes.
     Valkey,
-    /// Redis waits for the next fsync its policy schedules.
+    /// Redis, which waits for the next fsync scheduled by its fsync policy.
     Redis,
 }
 
-/// When a saved edit reaches its primary's disk, weakest guarantee first.
+/// Specifies when a saved edit is written to the primary's disk. Variants are ordered from weakest to
+/// strongest guarantee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum DiskGuarantee {
     Never,
@@ -64,8 +67,8 @@ pub(crate) struct CapabilityCache {
 }
 
 impl Capabilities {
-    /// Returns true if a barrier can wait for the primary's disk. Servers without an append-only log reject
-    /// that.
+    /// Returns true if a durability barrier can wait for an fsync on the primary. Servers without an
+    /// append-only log reject that request.
     pub(crate) fn waits_for_disk(&self) -> bool {
         self.waitaof && self.append_only
     }
@@ -144,8 +147,8 @@ impl CapabilityCache {
         self.primaries.lock().remove(primary);
     }
 
-    /// Fails while any primary is known to have an unsafe setting. Otherwise returns immediately, without
-    /// sending requests.
+    /// Returns an error if any primary is known to have an unsafe setting. Otherwise returns immediately,
+    /// without sending requests.
     pub(crate) async fn check(&self, core: &Core) -> Result<(), ClientError> {
         let suspects: Vec<Address> = {
             let primaries = self.primaries.lock();
@@ -163,7 +166,7 @@ impl CapabilityCache {
     }
 }
 
-/// Queries a primary. Returns null if it rejects the command as unauthorized or unknown.
+/// Queries a primary. Returns null if the command is rejected as unauthorized or unknown.
 async fn query(core: &Core, primary: &Address, command: Command) -> Result<Value, ClientError> {
     let payload = Payload::command(&command.on_node(primary).idempotent());
     // One attempt is enough. The caller retries, possibly on another primary.

@@ -33,7 +33,7 @@ pub(crate) enum Route {
     Any,
     /// The owner of this slot.
     Slot(Slot),
-    /// The keys span multiple slots. Such a command is rejected.
+    /// The keys span multiple slots, so the command is rejected.
     Cross,
     /// This specific node.
     Node(Address),

@@ -19,7 +19,8 @@ pub struct ClientConfig {
     pub encryption: Option<Encryption>,
     /// Connect timeout, including the handshake.
     pub connect_deadline: Duration,
-    /// How long a server can stay silent with a reply outstanding before the client closes the connection.
+    /// How long the client waits for data from the server while a reply is outstanding before it closes the
+    /// connection.
     pub reply_deadline: Duration,
     /// Overall call timeout, including redirects, reconnects and backoff.
     pub call_deadline: Duration,
@@ -35,7 +36,7 @@ pub struct ClientConfig {
 
 /// An error parsing a cluster URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum BadUrl {
+pub enum ParseUrlError {
     /// The URL does not start with `redis://` or `rediss://`.
     #[error(
         "invalid cluster address {0:?}: expected redis://[USER:PASSWORD@]HOST:PORT[,HOST:PORT]… or \
@@ -79,16 +80,16 @@ impl ClientConfig {
 /// Parses `redis://[USER[:PASSWORD]@]HOST[:PORT][,HOST[:PORT]]…` or `redis://:PASSWORD@…`. The default port
 /// is 6379. `rediss://` enables encryption; see [`Encryption`] for its parameters.
 impl FromStr for ClientConfig {
-    type Err = BadUrl;
+    type Err = ParseUrlError;
 
-    fn from_str(url: &str) -> Result<ClientConfig, BadUrl> {
+    fn from_str(url: &str) -> Result<ClientConfig, ParseUrlError> {
         let (scheme, whole) = url.split_once("://").unwrap_or_default();
         let query =
             whole.split('#').next().and_then(|whole| whole.split_once('?')).map_or("", |(_, query)| query);
         let encryption = match scheme {
             "redis" => None,
             "rediss" => Some(Encryption::from_query(query)?),
-            _ => return Err(BadUrl::Scheme(url.to_owned())),
+            _ => return Err(ParseUrlError::Scheme(url.to_owned())),
         };
         let rest = whole.split(['/', '?', '#']).next().unwrap_or_default();
         let (credentials, hosts) = match rest.rsplit_once('@') {
@@ -115,29 +116,29 @@ fn seed(text: &str) -> Result<Address, BadAddress> {
     Ok(Address::new(text.trim_start_matches('[').trim_end_matches(']'), PORT))
 }
 
-fn decode_optional(text: &str) -> Result<Option<String>, BadUrl> {
+fn decode_optional(text: &str) -> Result<Option<String>, ParseUrlError> {
     decode_component(text).map(|text| (!text.is_empty()).then_some(text))
 }
 
 /// Percent-decodes a string.
-pub(super) fn decode_component(text: &str) -> Result<String, BadUrl> {
+pub(super) fn decode_component(text: &str) -> Result<String, ParseUrlError> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();
     while let [byte, behind @ ..] = rest {
         rest = match (byte, behind) {
             (b'%', [high, low, behind @ ..]) => {
-                let digit = |byte: u8| char::from(byte).to_digit(16).ok_or(BadUrl::Encoding);
+                let digit = |byte: u8| char::from(byte).to_digit(16).ok_or(ParseUrlError::Encoding);
                 bytes.push((digit(*high)? << 4 | digit(*low)?) as u8);
                 behind
             }
-            (b'%', _) => return Err(BadUrl::Encoding),
+            (b'%', _) => return Err(ParseUrlError::Encoding),
             (byte, behind) => {
                 bytes.push(*byte);
                 behind
             }
         };
     }
-    String::from_utf8(bytes).map_err(|_| BadUrl::Encoding)
+    String::from_utf8(bytes).map_err(|_| ParseUrlError::Encoding)
 }
 
 #[cfg(test)]
@@ -160,10 +161,10 @@ mod tests {
 
     #[test]
     fn rejects_invalid_urls() {
-        assert!(matches!("http://h".parse::<ClientConfig>(), Err(BadUrl::Scheme(_))));
-        assert!(matches!("rediss://h?ssl_ca=/a".parse::<ClientConfig>(), Err(BadUrl::Encryption(_))));
-        assert!(matches!("redis://".parse::<ClientConfig>(), Err(BadUrl::Address(_))));
-        assert!(matches!("redis://h:x".parse::<ClientConfig>(), Err(BadUrl::Address(_))));
-        assert!(matches!("redis://%zz@h".parse::<ClientConfig>(), Err(BadUrl::Encoding)));
+        assert!(matches!("http://h".parse::<ClientConfig>(), Err(ParseUrlError::Scheme(_))));
+        assert!(matches!("rediss://h?ssl_ca=/a".parse::<ClientConfig>(), Err(ParseUrlError::Encryption(_))));
+        assert!(matches!("redis://".parse::<ClientConfig>(), Err(ParseUrlError::Address(_))));
+        assert!(matches!("redis://h:x".parse::<ClientConfig>(), Err(ParseUrlError::Address(_))));
+        assert!(matches!("redis://%zz@h".parse::<ClientConfig>(), Err(ParseUrlError::Encoding)));
     }
 }

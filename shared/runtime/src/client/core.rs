@@ -21,7 +21,7 @@ use crate::task;
 use crate::time::{Duration, Instant, sleep_until};
 use shared::resp::{ServerError, Value, write};
 
-/// Number of redirects followed immediately. Later ones are subject to backoff.
+/// Number of redirects to follow without delay. Further redirects are subject to backoff.
 const REDIRECTIONS_AT_ONCE: usize = 4;
 
 /// State shared by all parts of a client.
@@ -66,7 +66,7 @@ pub(crate) trait LaneSelector {
     fn choose(&self, node: &Address) -> (Lane, Self::Guard);
 }
 
-/// Always chooses this lane.
+/// A [`LaneSelector`] that always selects the same connection.
 pub(crate) struct FixedLane(pub(crate) Lane);
 
 impl LaneSelector for FixedLane {
@@ -77,7 +77,7 @@ impl LaneSelector for FixedLane {
     }
 }
 
-/// Always chooses this lane, and records which node an attempt used.
+/// A [`LaneSelector`] that always selects the same connection, and records which node each attempt used.
 pub(crate) struct RecordingLane(pub(crate) Lane);
 
 impl LaneSelector for RecordingLane {
@@ -95,7 +95,7 @@ pub(crate) struct DeliveryResult<P> {
     pub(crate) values: Vec<Value>,
     /// The guard from the successful attempt.
     pub(crate) guard: P,
-    /// Id of the connection that carried it.
+    /// Id of the connection that the payload was sent on.
     pub(crate) connection: u64,
 }
 
@@ -298,7 +298,7 @@ impl Core {
 
 impl Drop for Core {
     fn drop(&mut self) {
-        // Wake the refresh task so it notices the core is gone and exits.
+        // Wake the refresh task so that it detects the dropped core and exits.
         self.refresh_wanted.notify_one();
     }
 }

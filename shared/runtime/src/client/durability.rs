@@ -1,4 +1,4 @@
-//! The durability guarantee behind *saved* on a client's servers.
+//! The durability guarantee that the servers provide for *saved* edits.
 
 use std::fmt;
 
@@ -8,11 +8,11 @@ use super::capabilities::DiskGuarantee;
 use super::error::ClientError;
 use super::handle::Client;
 
-/// The guarantee that *saved* carries on a client's servers, determined by the weakest primary.
+/// The durability guarantee for *saved* edits, determined by the primary with the weakest guarantee.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DurabilityGuarantee {
     disk: DiskGuarantee,
-    /// True if *saved* includes a replica, which requires one in every shard.
+    /// True if *saved* edits are also replicated. Requires a replica in every shard.
     replica: bool,
     is_cluster: bool,
 }
@@ -47,8 +47,8 @@ impl fmt::Display for DurabilityGuarantee {
 }
 
 impl Client {
-    /// Probes every primary and returns the guarantee behind *saved*. Its `Display` output is a
-    /// human-readable sentence.
+    /// Probes every primary and returns the durability guarantee for *saved* edits. The result's `Display`
+    /// output is a human-readable sentence.
     ///
     /// # Errors
     /// A primary does not respond, cannot write to disk ([`ClientError::Disk`]), or has an unsafe setting.

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::config::{BadUrl, decode_component};
+use super::config::{ParseUrlError, decode_component};
 use crate::task;
-use crate::tls::pem::{Authorities, BadPem, Identity};
+use crate::tls::pem::{Identity, PemError, RootCertificates};
 use crate::tls::{ClientTls, HostnameVerification};
 
 /// The certificates a client trusts and presents. Parameter names follow redis-py.
@@ -14,7 +14,7 @@ pub struct Encryption {
     pub authorities: Option<PathBuf>,
     /// `ssl_certfile`: the client certificate, for servers that request one.
     pub certificate: Option<PathBuf>,
-    /// `ssl_keyfile`: its private key. `None` means the key is in the certificate file.
+    /// `ssl_keyfile`: the client certificate's private key. `None` means the key is in the certificate file.
     pub key: Option<PathBuf>,
     /// `ssl_check_hostname=false`: trusts any server with a certificate from these CAs, regardless of host
     /// name.
@@ -26,12 +26,12 @@ impl Encryption {
     ///
     /// # Errors
     /// An `ssl_` parameter is unknown or has an invalid value.
-    pub fn from_query(query: &str) -> Result<Encryption, BadUrl> {
+    pub fn from_query(query: &str) -> Result<Encryption, ParseUrlError> {
         let mut encryption = Encryption::default();
         for pair in query.split('&').filter(|pair| pair.starts_with("ssl_")) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let value = decode_component(value)?;
-            let wrong = || BadUrl::Encryption(pair.to_owned());
+            let wrong = || ParseUrlError::Encryption(pair.to_owned());
             match name {
                 "ssl_ca_certs" if !value.is_empty() => encryption.authorities = Some(value.into()),
                 "ssl_certfile" if !value.is_empty() => encryption.certificate = Some(value.into()),
@@ -47,7 +47,7 @@ impl Encryption {
             }
         }
         if encryption.key.is_some() && encryption.certificate.is_none() {
-            return Err(BadUrl::Encryption("ssl_keyfile requires ssl_certfile".to_owned()));
+            return Err(ParseUrlError::Encryption("ssl_keyfile requires ssl_certfile".to_owned()));
         }
         Ok(encryption)
     }
@@ -62,10 +62,10 @@ impl Encryption {
         read.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
     }
 
-    fn read(&self) -> Result<ClientTls, BadPem> {
+    fn read(&self) -> Result<ClientTls, PemError> {
         let authorities = match &self.authorities {
-            Some(file) => Authorities::read(file)?,
-            None => Authorities::from_system()?,
+            Some(file) => RootCertificates::read(file)?,
+            None => RootCertificates::from_system()?,
         };
         let identity = match &self.certificate {
             Some(file) => Some(Identity::read(file, self.key.as_ref().unwrap_or(file))?),

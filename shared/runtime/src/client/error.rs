@@ -1,7 +1,7 @@
 //! Client errors.
 
 use super::address::Address;
-use super::config::BadUrl;
+use super::config::ParseUrlError;
 use shared::resp::{ProtocolError, ServerError};
 
 /// The reason a call failed, which also indicates whether the command may have taken effect.
@@ -13,13 +13,13 @@ pub enum ClientError {
     /// The server rejected the credentials.
     #[error("{address} denied access: {error}")]
     Auth {
-        /// The server that rejected them.
+        /// The server that rejected the credentials.
         address: Address,
-        /// Its error reply.
+        /// The server's error reply.
         error: ServerError,
     },
-    /// The command was sent but no reply arrived, so it ran at most once. It is not retried because it is not
-    /// idempotent.
+    /// The command was sent but no reply arrived, so it may or may not have been executed. It is not retried
+    /// because it is not idempotent.
     #[error("the command may or may not have been executed: {0}")]
     Unknown(String),
     /// The deadline passed before the command was executed. If the command is idempotent, it may have been
@@ -29,7 +29,7 @@ pub enum ClientError {
     /// No cluster node is reachable.
     #[error("no node is reachable: {0}")]
     Unreachable(String),
-    /// A primary could lose acknowledged writes, so nothing is written.
+    /// The write was not sent, because a primary is configured in a way that could lose acknowledged writes.
     #[error("{address} has {setting}")]
     Unsafe {
         /// The primary.
@@ -67,7 +67,7 @@ pub enum ClientError {
     Protocol(#[from] ProtocolError),
     /// The cluster URL is invalid.
     #[error(transparent)]
-    Url(#[from] BadUrl),
+    Url(#[from] ParseUrlError),
     /// A client certificate or key is unusable.
     #[error("TLS error: {0}")]
     Encryption(String),
@@ -79,7 +79,7 @@ pub enum ClientError {
     TooLong {
         /// The name of the value.
         what: &'static str,
-        /// Its size in bytes.
+        /// The value's size in bytes.
         bytes: usize,
         /// The limit in bytes.
         bytes_max: usize,
@@ -89,11 +89,11 @@ pub enum ClientError {
 /// A setting that can cause a primary to lose acknowledged writes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UnsafeSetting {
-    /// It evicts keys. This includes the `volatile-*` policies: a deleted document's tombstone has a TTL, and
-    /// without it the next client would resurrect the document.
+    /// Key eviction is enabled. This includes the `volatile-*` policies: a deleted document's tombstone has a
+    /// TTL, and if it were evicted, the next client would recreate the document.
     #[error("maxmemory-policy {0}, which evicts keys: set it to noeviction")]
     Eviction(String),
-    /// Redis or Valkey never syncs its log.
+    /// Redis or Valkey is configured never to fsync its log.
     #[error("appendfsync no, so writes are never confirmed on disk: set it to everysec or always")]
     NoFsync,
     /// The user is not allowed to run `INFO`.

@@ -30,7 +30,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// A primary fails as in [`Client::call`], or its reply is not a count
+    /// A request fails as described for [`Client::call`], or a reply is not a count
     /// ([`ClientError::UnexpectedReply`]).
     pub async fn dbsize(&self) -> Result<u64, ClientError> {
         let mut keys = 0;
@@ -55,7 +55,7 @@ impl Client {
 pub struct Scan {
     client: Client,
     pattern: String,
-    /// Nodes left to scan. The last is the current one.
+    /// Nodes left to scan. The last element is the node currently being scanned.
     nodes: Vec<Address>,
     cursor: Bytes,
 }
@@ -65,8 +65,8 @@ impl Scan {
     ///
     /// # Errors
     ///
-    /// The node fails as in [`Client::call`], or its reply is not a page ([`ClientError::UnexpectedReply`]).
-    /// The next call retries the same page.
+    /// The request fails as described for [`Client::call`], or the reply is not a scan page
+    /// ([`ClientError::UnexpectedReply`]). The next call retries the same page.
     pub async fn next_page(&mut self) -> Result<Option<Vec<Bytes>>, ClientError> {
         let Some(node) = self.nodes.last() else { return Ok(None) };
         let command = Command::new("SCAN")

@@ -18,7 +18,7 @@ use shared::slot::Slot;
 
 /// A client. Clones share connections, which close when the last clone and the last subscription are dropped.
 ///
-/// The client runs on the tokio runtime it was connected from.
+/// The client runs on the tokio runtime in which it was created.
 #[derive(Debug, Clone)]
 pub struct Client {
     core: Arc<Core>,

@@ -18,7 +18,7 @@ impl<'a> Info<'a> {
         self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
     }
 
-    /// The `maxmemory-policy` from the `memory` section, if it evicts keys.
+    /// The `maxmemory-policy` from the `memory` section, if the policy allows eviction.
     pub(crate) fn eviction(self) -> Option<&'a str> {
         self.field("maxmemory_policy").filter(|policy| *policy != "noeviction")
     }

@@ -26,9 +26,10 @@
 //! - [`fan_out`]: commands sent to every primary. `admin`: one-off commands to one node.
 //! - [`near_cache`]: values cached in this process until they change.
 //! - [`capabilities`]: capabilities and settings of the primaries. `info`: replies to `INFO`.
-//! - `durability`: the durability guarantee behind *saved*.
+//! - `durability`: the durability guarantee for *saved* edits.
 //! - `watch`: transactions that depend on previously read values.
-//! - [`document`]: the client for one document: open, publish, *saved*.
+//! - [`document`]: the per-document client, which opens a document, publishes edits and waits until they are
+//!   *saved*.
 
 pub mod address;
 mod admin;

@@ -1,4 +1,4 @@
-//! The links to all nodes. Each node has several lanes.
+//! The links to all nodes. Each node has a separate connection for each [`Lane`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,12 +19,13 @@ pub(crate) enum Lane {
     Calls,
     /// Calls that block on the server, kept separate so they do not hold up others.
     Blocking,
-    /// Document edits. There are two connections, so a barrier blocking one does not delay edits on the
-    /// other.
+    /// Document edits. There are two connections, so edits can continue on one while a durability barrier
+    /// blocks the other.
     Publish(u8),
     /// Watched transactions. Watches are per connection.
     Watch(u8),
-    /// Test writes that verify edits can be saved. Their barrier does not delay edits.
+    /// Test writes that verify edits can be saved. Kept separate so that waiting for their confirmation does
+    /// not delay edits.
     Proof,
 }
 

@@ -4,7 +4,7 @@ use super::address::Address;
 use shared::resp::ServerError;
 use shared::slot::Slot;
 
-/// The action to take on an error reply. If it is a retry, the command had no effect.
+/// The action to take on an error reply. A retry is only chosen if the command had no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RetryDecision {
     /// `MOVED`: the slot now belongs to another node.
@@ -16,7 +16,7 @@ pub enum RetryDecision {
     Later,
     /// The node is not, or is no longer, a primary, so the slot map is stale.
     NotPrimary,
-    /// The command itself is at fault, so the caller gets the error.
+    /// The error is caused by the command itself, so it is returned to the caller.
     Final,
 }
 
@@ -40,7 +40,7 @@ impl RetryDecision {
 }
 
 /// The reason EXEC was rejected even though every command was queued, such as a full disk. Since Redis 6.2,
-/// it follows `EXECABORT`.
+/// the reason is appended to the `EXECABORT` error.
 pub fn cause(error: ServerError) -> ServerError {
     match error.detail().strip_prefix("Transaction discarded because of: ") {
         Some(cause) if error.code() == "EXECABORT" => ServerError::new(cause.as_bytes()),

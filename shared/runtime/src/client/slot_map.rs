@@ -1,4 +1,4 @@
-//! The slot map: the owner of each slot, as far as the client knows.
+//! The slot map: the client's view of which node owns each slot.
 
 use super::address::Address;
 use shared::limits::SLOTS;
@@ -102,7 +102,7 @@ impl SlotMap {
         self.shard(slot).map(|shard| &shard.primary)
     }
 
-    /// The shard of this primary.
+    /// Returns the shard with the given primary.
     pub fn shard_at(&self, primary: &Address) -> Option<&Shard> {
         self.shards.iter().find(|shard| shard.primary == *primary)
     }
@@ -144,7 +144,8 @@ impl SlotMap {
             self.shards.push(Shard { primary, replicas: Vec::new() });
             self.shards.len() - 1
         });
-        // Each shard owns a slot, so there are no more shards than slots, and 16,384 fits.
+        // Each shard owns at least one slot, so there are at most 16,384 shards and the index fits in a
+        // `u16`.
         index as u16
     }
 }

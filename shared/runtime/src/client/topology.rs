@@ -39,7 +39,7 @@ impl Topology {
         }
     }
 
-    /// The map.
+    /// Returns the current slot map.
     pub(crate) fn map(&self) -> Arc<SlotMap> {
         Arc::clone(&self.map.read())
     }
@@ -93,7 +93,7 @@ pub(crate) async fn refresh_loop(core: Weak<Core>, refresh_wanted: Arc<Notify>, 
 }
 
 /// Queries nodes in turn for the slot map: first the known nodes, starting at a random one, then the seeds.
-/// Without cluster mode, a replica does not count, but the primary it reports is also queried, so the client
+/// If a non-cluster node turns out to be a replica, its primary is queried instead, so that the client
 /// follows a failover.
 pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
     let known = core.topology.map();
@@ -131,7 +131,7 @@ pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
 /// A node's reply to a slot map query.
 enum TopologyReply {
     Map(SlotMap),
-    /// The node is not in cluster mode and replicates this primary.
+    /// The node is not in cluster mode and is a replica of the given primary.
     ReplicaOf(Address),
 }
 
@@ -139,8 +139,8 @@ async fn query_topology(core: &Core, node: &Address) -> Result<TopologyReply, Cl
     let (mut map, encrypted) = (None, core.config.encryption.is_some());
     for (question, read) in QUESTIONS {
         match send_query(core, node, Command::new("CLUSTER").arg(question)).await? {
-            // A standalone server reports that cluster support is disabled. One that predates Redis Cluster
-            // lacks the command.
+            // A standalone server replies that cluster support is disabled. A server that predates Redis
+            // Cluster does not recognize the command.
             Value::Error(error) if error.detail().contains("cluster support disabled") => {
                 return query_role(core, node).await;
             }

@@ -1,8 +1,8 @@
 //! Optimistic transactions, which only run if the values they depend on are unchanged: `WATCH`, reads, then
 //! `MULTI` … `EXEC`.
 //!
-//! `WATCH` is per connection, but calls share connections, so watched transactions get several dedicated
-//! connections per node. Each carries one transaction at a time.
+//! `WATCH` state is per connection, but regular calls share connections, so each node has several dedicated
+//! connections for watched transactions. Each connection runs one transaction at a time.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use shared::slot::Slot;
 /// Number of watched transactions on different slots that can run concurrently on one node.
 const LANES: usize = 8;
 
-/// A lock for each lane.
+/// One lock per dedicated `WATCH` connection.
 #[derive(Debug, Default)]
 pub(crate) struct Watches {
     turns: [Mutex<()>; LANES],
@@ -34,7 +34,8 @@ pub(crate) struct Watches {
 pub enum WatchOutcome {
     /// The transaction ran. Contains its commands' replies.
     Done(Vec<Value>),
-    /// A key changed after it was read, or its slot migrated. Nothing was executed; read again.
+    /// A key changed after it was read, or its slot migrated. Nothing was executed, and the caller should
+    /// read the keys again.
     Changed,
     /// `decide` declined the transaction, so nothing was executed.
     NotWanted,
@@ -87,7 +88,7 @@ async fn execute(
     let deadline = Instant::now() + core.config.call_deadline;
     let mut values = match core.nodes.link(node, lane).send(request, deadline).await {
         Ok(reply) => reply.values,
-        // The watch was lost with its connection.
+        // The connection was lost, and its `WATCH` state with it.
         Err(Failure::NotSent(_)) => return Ok(WatchOutcome::Changed),
         Err(failure) => return Err(failure.into_error(node)),
     };

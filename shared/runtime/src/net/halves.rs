@@ -17,7 +17,7 @@ pub struct ReadHalf<'a>(pub(super) Half<'a, tcp::ReadHalf<'a>>);
 #[derive(Debug)]
 pub struct WriteHalf<'a>(pub(super) Half<'a, tcp::WriteHalf<'a>>);
 
-/// Half of a plaintext connection, or an entire encrypted one.
+/// One half of a plaintext connection, or a reference to a whole TLS connection.
 #[derive(Debug)]
 pub(super) enum Half<'a, P> {
     Plain(P),

@@ -42,8 +42,8 @@ impl TcpListener {
     }
 }
 
-/// Listens on an address, on the current runtime. An IPv6 listener does not accept IPv4 connections, which
-/// need their own.
+/// Listens on an address, using the current runtime. An IPv6 listener does not accept IPv4 connections, so
+/// IPv4 needs a separate listener.
 ///
 /// # Errors
 ///
@@ -52,8 +52,8 @@ pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     tcp::listen(address, backlog).map(TcpListener)
 }
 
-/// A connection in transit from the runtime that accepted it to the one that will serve it, registered with
-/// neither.
+/// A connection being handed over from the runtime that accepted it to the runtime that will serve it. It is
+/// not registered with either runtime.
 #[derive(Debug)]
 pub struct DetachedStream {
     socket: tcp::DetachedStream,

@@ -40,8 +40,8 @@ pub struct TcpStream(Transport);
 #[derive(Debug)]
 enum Transport {
     Plain(tcp::TcpStream),
-    /// Methods that take a shared reference need the lock. Only one task uses a connection, so it is never
-    /// contended.
+    /// The lock is needed by methods that take `&self`. It is never contended, because only one task uses a
+    /// connection.
     Encrypted(Box<EncryptedStream>),
 }
 
@@ -75,7 +75,7 @@ impl TcpStream {
         Ok(stream)
     }
 
-    /// Encrypts the connection as a client of `host`, a name or an IP address.
+    /// Starts a TLS client session on the connection. `host` is the server's name or IP address.
     ///
     /// # Errors
     ///
@@ -84,7 +84,7 @@ impl TcpStream {
         self.into_encrypted(|stream| tls.connect(stream, host))
     }
 
-    /// Encrypts the connection as a server.
+    /// Starts a TLS server session on the connection.
     ///
     /// # Errors
     ///
@@ -116,7 +116,7 @@ impl TcpStream {
         let stream = stream.get_mut();
         let done = poll_fn(|cx| stream.poll_handshake(cx)).await;
         if done.is_err() {
-            // Closing a socket with unread data makes the OS discard the alert that gives the reason.
+            // Closing a socket with unread data makes the OS discard the TLS alert that explains the failure.
             let ended = poll_fn(|cx| stream.poll_drain(cx));
             let _ended = timeout(Duration::from_millis(TLS_REASON_MS_MAX), ended).await;
         }
@@ -141,8 +141,8 @@ impl TcpStream {
         matches!(self.0, Transport::Encrypted(_))
     }
 
-    /// Notifies the TLS peer that no more data follows, if that can be done without blocking. For plaintext,
-    /// the OS does this.
+    /// Sends a TLS close_notify alert, if that can be done without blocking. On a plaintext connection, the
+    /// OS signals the end of the stream instead.
     pub fn send_close_notify(&mut self) {
         if let Transport::Encrypted(stream) = &mut self.0 {
             let _said = stream.get_mut().poll_close_notify(&mut Context::from_waker(Waker::noop()));
@@ -229,7 +229,7 @@ impl TcpStream {
         }
     }
 
-    /// Waits until the connection is ready for one of these operations.
+    /// Waits until the connection is ready for any of the requested operations.
     ///
     /// # Errors
     ///
@@ -342,7 +342,7 @@ impl AsyncWrite for TcpStream {
     }
 }
 
-/// Enables TCP keepalive, with the first probe after this idle time.
+/// Enables TCP keepalive, sending the first probe after the given idle time.
 ///
 /// # Errors
 ///

@@ -1,4 +1,5 @@
-//! A simulated machine's file system: turmoil's, plus locks, unlinked open files and disk failures.
+//! A simulated machine's file system. Extends turmoil's file system with locks, unlinked open files and disk
+//! failures.
 
 use std::fs::TryLockError as StdTryLockError;
 use std::io::{self, Error, ErrorKind, Read, Seek, SeekFrom, Write};
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use turmoil::fs::shim::std::fs as disk;
 
-use super::sim::host::Orphan;
+use super::sim::host::UnlinkedFile;
 use super::sim::{Disk, SimHost};
 
 pub use std::os::unix::fs::FileExt;
@@ -261,13 +262,13 @@ impl OpenOptions {
     ///
     /// # Errors
     ///
-    /// The file's presence or absence conflicts with the options, or the process was killed. Creating a file
-    /// also fails if the simulated disk is full or broken.
+    /// The file exists or is missing when the options require otherwise, or the process was killed. Creating
+    /// a file also fails if the simulated disk is full or broken.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = path.as_ref().to_owned();
         let host = if self.makes && !disk::exists(&path) { writable_host()? } else { live_host()? };
         let file = self.options.open(&path)?;
-        let orphan = Arc::new(Orphan::default());
+        let orphan = Arc::new(UnlinkedFile::default());
         host.register_open_file(&path, &orphan);
         Ok(File { path, file, orphan, cursor: Mutex::new(0), append: self.append, locks: Mutex::new(None) })
     }
@@ -284,10 +285,10 @@ impl Default for OpenOptions {
 pub struct File {
     path: PathBuf,
     file: disk::File,
-    orphan: Arc<Orphan>,
+    orphan: Arc<UnlinkedFile>,
     cursor: Mutex<u64>,
     append: bool,
-    /// The machine, if this handle holds the file lock.
+    /// The machine on which this handle holds the file lock, if any.
     locks: Mutex<Option<SimHost>>,
 }
 
@@ -414,7 +415,7 @@ impl FileExt for File {
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
         let host = live_host()?;
         if self.orphan.lock().is_some() {
-            // An unlinked file is never read past its former end.
+            // Reads from an unlinked file stop at the length it had when it was unlinked.
             return Ok(bytes.len());
         }
         // A full disk only accepts bytes that fit in the file's existing blocks. The next write fails.
@@ -494,7 +495,7 @@ impl Seek for File {
     }
 }
 
-/// Reserves space for these bytes.
+/// Reserves disk space for a byte range.
 ///
 /// # Errors
 ///
@@ -503,7 +504,7 @@ pub fn reserve(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
     writable_host().map(drop)
 }
 
-/// Does nothing: a simulated disk has no use for this hint.
+/// No-op: the simulated disk ignores writeback hints.
 ///
 /// # Errors
 ///

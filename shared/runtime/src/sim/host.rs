@@ -1,4 +1,5 @@
-//! A simulated machine: controls for the simulation, and information for the tasks on it.
+//! A simulated machine. Provides controls for the simulation driver, and machine state for the tasks running
+//! on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -30,7 +31,7 @@ pub enum Disk {
     Full,
 }
 
-/// A simulated machine. Clones refer to the same one.
+/// A handle to a simulated machine. Clones refer to the same machine.
 #[derive(Debug, Clone, Default)]
 pub struct SimHost {
     state: Arc<State>,
@@ -55,11 +56,11 @@ struct State {
     /// Gauges reported by the process, by name.
     held: Mutex<BTreeMap<&'static str, usize>>,
     /// Open files, tracked so they stay readable after being unlinked.
-    open: Mutex<BTreeMap<PathBuf, Vec<Weak<Orphan>>>>,
+    open: Mutex<BTreeMap<PathBuf, Vec<Weak<UnlinkedFile>>>>,
 }
 
 /// The contents of an unlinked open file. `None` while it is still linked.
-pub(crate) type Orphan = Mutex<Option<Vec<u8>>>;
+pub(crate) type UnlinkedFile = Mutex<Option<Vec<u8>>>;
 
 impl SimHost {
     /// Returns the current task's machine.
@@ -72,17 +73,17 @@ impl SimHost {
         self.state.name.get_or_init(|| name.to_owned());
     }
 
-    /// Returns its name, if it has one.
+    /// Returns the machine's name, if set.
     pub fn name(&self) -> Option<&str> {
         self.state.name.get().map(String::as_str)
     }
 
-    /// Runs a future on this machine, with its tasks, clocks and files.
-    pub fn run<F: Future>(&self, future: F) -> OnHost<F> {
-        OnHost { host: self.clone(), future: Box::pin(HOST.scope(self.clone(), future)) }
+    /// Runs a future on this machine, so that it uses the machine's tasks, clocks and files.
+    pub fn run<F: Future>(&self, future: F) -> HostScopedFuture<F> {
+        HostScopedFuture { host: self.clone(), future: Box::pin(HOST.scope(self.clone(), future)) }
     }
 
-    /// Starts a new process, clearing the previous one's locks and open files.
+    /// Marks the start of a new process, clearing the locks and open files of the previous process.
     pub fn mark_booted(&self) {
         self.state.dead.store(false, Ordering::Relaxed);
         self.state.locked.lock().clear();
@@ -147,13 +148,14 @@ impl SimHost {
         *self.state.disk.lock()
     }
 
-    /// Enables spontaneous writeback for `of_a_hundred` percent of writes. Part of such a write, and
-    /// everything before it in the file, survives a power failure without a sync.
+    /// Enables background writeback for `of_a_hundred` percent of writes. For each affected write, part of
+    /// the written data and everything before it in the file survives a power failure without a sync.
     pub fn set_writeback_percent(&self, of_a_hundred: u64) {
         self.state.written_back.store(of_a_hundred, Ordering::Relaxed);
     }
 
-    /// Randomly decides whether a write of this length is written back, and returns how many bytes are.
+    /// Randomly decides whether a write of the given length is written back, and returns the number of bytes
+    /// that reach the disk.
     pub(crate) fn sample_writeback(&self, bytes: usize) -> Option<usize> {
         let mut rng = Rng::from_system();
         let of_a_hundred = self.state.written_back.load(Ordering::Relaxed);
@@ -180,26 +182,26 @@ impl SimHost {
         self.state.locked.lock().remove(path);
     }
 
-    pub(crate) fn register_open_file(&self, path: &Path, file: &Arc<Orphan>) {
+    pub(crate) fn register_open_file(&self, path: &Path, file: &Arc<UnlinkedFile>) {
         let mut open = self.state.open.lock();
         open.retain(|_, files| files.iter().any(|file| file.strong_count() > 0));
         open.entry(path.to_owned()).or_default().push(Arc::downgrade(file));
     }
 
-    /// Returns the open files at this path, which is about to be unlinked.
-    pub(crate) fn orphans(&self, path: &Path) -> Vec<Arc<Orphan>> {
+    /// Returns the open handles to a file that is about to be unlinked.
+    pub(crate) fn orphans(&self, path: &Path) -> Vec<Arc<UnlinkedFile>> {
         let files = self.state.open.lock().remove(path).unwrap_or_default();
         files.iter().filter_map(Weak::upgrade).collect()
     }
 }
 
 /// A future that makes no progress while its machine is frozen.
-pub struct OnHost<F: Future> {
+pub struct HostScopedFuture<F: Future> {
     host: SimHost,
     future: Pin<Box<TaskLocalFuture<SimHost, F>>>,
 }
 
-impl<F: Future> Future for OnHost<F> {
+impl<F: Future> Future for HostScopedFuture<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {

@@ -7,16 +7,16 @@
 //!
 //! # Limits of the simulation
 //!
-//! - **Files** are turmoil's. Writes are immediately readable. [`turmoil::Sim::crash`] is a power failure:
-//!   all unsynced data is lost. [`turmoil::Sim::bounce`] is SIGKILL and loses nothing. A directory entry
-//!   survives a power failure only if its directory was synced. Disk operations take no time, and nothing
-//!   else runs between two of them without an `await`.
-//! - **Sockets** are turmoil's. A partition drops data permanently, so a connection that lost data never
-//!   recovers, whereas real TCP would retransmit. Timeouts must therefore be short here.
-//! - **A frozen machine** neither sends nor receives until it thaws. Its clocks keep running, as with
+//! - **Files** are simulated by turmoil. Writes are immediately readable. [`turmoil::Sim::crash`] simulates a
+//!   power failure: all unsynced data is lost. [`turmoil::Sim::bounce`] simulates SIGKILL and loses no data.
+//!   A directory entry survives a power failure only if its directory was synced. Disk operations are
+//!   instantaneous, and no other task runs between two operations unless there is an `await`.
+//! - **Sockets** are simulated by turmoil. A partition drops data permanently, so a connection that lost data
+//!   never recovers, whereas real TCP would retransmit. Timeouts in the simulation must therefore be short.
+//! - **A frozen machine** neither sends nor receives until it is resumed. Its clocks keep running, as with
 //!   SIGSTOP.
-//! - **Randomness** comes from a single seed. A process runs only one simulation, because statics would
-//!   affect the next.
+//! - **Randomness** comes from a single seed. A process runs only one simulation, because static state would
+//!   leak into the next run.
 
 pub mod host;
 
@@ -32,8 +32,8 @@ thread_local! {
     static STRUCK: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Injects a bug: code that checks for this name misbehaves from now on. Tests use it to verify that the bug
-/// is detected.
+/// Injects the named bug, enabling the deliberately faulty code that checks for that name. Tests use this to
+/// verify that the bug is detected.
 pub fn inject_bug(name: &'static str) {
     PLANTED.set(name);
 }
@@ -43,8 +43,8 @@ pub fn is_bug_injected(name: &str) -> bool {
     PLANTED.get() == name
 }
 
-/// Returns true if the named bug is injected, and counts a hit. Call it last, and only where the result
-/// matters.
+/// Returns true if the named bug is injected, and increments its trigger count. Call this last in a
+/// condition, and only where the result changes behavior.
 pub fn trigger_bug(name: &str) -> bool {
     let strikes = is_bug_injected(name);
     STRUCK.set(STRUCK.get() + u64::from(strikes));

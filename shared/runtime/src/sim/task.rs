@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::task::AbortHandle;
 
 use super::sim::SimHost;
-use super::sim::host::OnHost;
+use super::sim::host::HostScopedFuture;
 
 pub use tokio::task::{JoinError, JoinHandle, yield_now};
 
@@ -32,7 +32,7 @@ impl MachineHandle {
     }
 
     /// Binds a future to this machine, regardless of which task polls it.
-    pub fn run<F: Future>(&self, future: F) -> OnHost<F> {
+    pub fn run<F: Future>(&self, future: F) -> HostScopedFuture<F> {
         self.0.run(future)
     }
 }
@@ -132,7 +132,7 @@ impl Thread {
         Ok((handle, Thread))
     }
 
-    /// Returns immediately. The tasks stop on the runtime's next turn.
+    /// Returns immediately. The tasks stop the next time the runtime polls them.
     ///
     /// # Errors
     /// Never fails in the simulation.

@@ -1,4 +1,5 @@
-//! A simulated machine's sockets: turmoil's, plus borrowed halves and non-blocking calls.
+//! A simulated machine's sockets. Extends turmoil's sockets with borrowed read and write halves and
+//! non-blocking calls.
 
 use std::future::poll_fn;
 use std::io;
@@ -57,7 +58,7 @@ impl TcpStream {
         Ok(self.peer)
     }
 
-    /// No-op: every write is its own segment.
+    /// No-op: every write is already sent as a separate segment.
     ///
     /// # Errors
     ///
@@ -111,7 +112,7 @@ impl TcpStream {
         self.stream.lock().try_write(bytes)
     }
 
-    /// Waits until the connection is ready for one of these operations.
+    /// Waits until the connection is ready for any of the requested operations.
     ///
     /// # Errors
     ///
@@ -240,7 +241,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// Only if the simulated network reports an error for the socket.
+    /// Fails only if the simulated network reports an error for the socket.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
         Ok((TcpStream::from_turmoil(stream)?, peer))
@@ -250,7 +251,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// Only if the simulated network reports an error for the socket.
+    /// Fails only if the simulated network reports an error for the socket.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_addr()
     }
@@ -268,7 +269,7 @@ pub fn listen(address: SocketAddr, _: u32) -> io::Result<TcpListener> {
     }
 }
 
-/// No-op: a simulated peer never disappears without its connections closing.
+/// No-op: in the simulation, a peer's connections are always closed when it goes down.
 ///
 /// # Errors
 ///
@@ -277,7 +278,7 @@ pub fn keep_alive(_: &TcpStream, _: Duration) -> io::Result<()> {
     Ok(())
 }
 
-/// A connection in transit between simulated threads.
+/// A connection being handed over between simulated threads.
 #[derive(Debug)]
 pub struct DetachedStream(TcpStream);
 

@@ -1,4 +1,4 @@
-//! Clocks of a simulated machine. Its wall clock can be set, but [`Instant`] cannot.
+//! A simulated machine's clocks. The wall clock can be set, but [`Instant`] cannot.
 
 use super::sim::SimHost;
 
@@ -24,7 +24,8 @@ pub fn uptime() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()
 }
 
-/// A deadline for libraries that read the system clock themselves. It is in real time, even in a simulation.
+/// Returns a deadline for libraries that read the system clock directly. It uses the real clock, even in a
+/// simulation.
 pub fn real_deadline(after: Duration) -> std::time::Instant {
     std::time::Instant::now() + after
 }

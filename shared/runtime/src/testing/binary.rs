@@ -1,4 +1,4 @@
-//! Paths to our binaries, which are built next to the running test.
+//! Paths to the workspace binaries, which are built in the same target directory as the running test.
 
 use std::path::PathBuf;
 
@@ -14,7 +14,7 @@ pub const DESKTOP: &str = "rustidocs";
 /// The path of one of our binaries, built in the same profile as the running test.
 pub fn workspace_binary(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("the path of the running test");
-    // The test is `target/PROFILE/deps/test-HASH`.
+    // The test executable is at `target/PROFILE/deps/test-HASH`.
     let profile = test.parent().and_then(|deps| deps.parent()).expect("the folder of the profile");
     let path = profile.join(name);
     let package = match name {
@@ -26,8 +26,9 @@ pub fn workspace_binary(name: &str) -> PathBuf {
     path
 }
 
-/// The server set in `RUSTIDOCS_OTHER_SERVER`, if any, which replaces redis-server and clusters of our nodes.
-/// `cargo xtask test --all` uses this to run the service tests on Valkey and a recent Redis.
+/// The server binary set in `RUSTIDOCS_OTHER_SERVER`, if any. It is used in place of redis-server, and of
+/// rustidocs-node in clusters. `cargo xtask test --all` uses this to run the service tests on Valkey and a
+/// recent Redis.
 pub fn other_server() -> Option<PathBuf> {
     std::env::var_os("RUSTIDOCS_OTHER_SERVER").map(PathBuf::from)
 }

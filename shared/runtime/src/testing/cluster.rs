@@ -1,4 +1,4 @@
-//! A cluster of real servers: redis-server or our nodes. Both are formed with the same commands.
+//! A cluster of real redis-server or rustidocs-node processes. Both kinds are set up with the same commands.
 
 use super::certificates::Certificates;
 use super::node::{ServerBinary, TLS_PORT, TestNode};
@@ -19,14 +19,14 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts a cluster of the installed redis-server, and waits until it is ready. The primaries come first,
-    /// and then `replicas_each` replicas for each of them.
+    /// Starts a cluster using the installed redis-server and waits until it is ready. The node list contains
+    /// the primaries first, followed by `replicas_each` replicas per primary.
     pub fn redis(primaries: usize, replicas_each: usize) -> Cluster {
         Cluster::with_options(ServerBinary::Redis, primaries, replicas_each, &["--appendonly", "yes"])
     }
 
-    /// Starts a cluster of our nodes, or of the [other server](binary::other_server), and waits until it is
-    /// ready.
+    /// Starts a rustidocs-node cluster and waits until it is ready. Uses the [alternative
+    /// server](binary::other_server) instead if one is configured.
     pub fn ours(primaries: usize, replicas_each: usize) -> Cluster {
         let program = if binary::other_server().is_some() { ServerBinary::Redis } else { ServerBinary::Ours };
         Cluster::with_options(program, primaries, replicas_each, &["--appendonly", "yes"])
@@ -50,8 +50,8 @@ impl Cluster {
         cluster
     }
 
-    /// Starts a cluster of our nodes with TLS available on all connections and always used between nodes.
-    /// Clients need a certificate from the CA.
+    /// Starts a rustidocs-node cluster in which TLS is available on all connections and always used between
+    /// nodes. Clients need a certificate from the CA.
     pub fn encrypted(primaries: usize, replicas_each: usize, certificates: &Certificates) -> Cluster {
         let ([certificate, key], authority) =
             (certificates.issue_without_host("node"), certificates.authority());
@@ -106,8 +106,9 @@ impl Cluster {
         self.nodes.iter().position(|node| Some(i64::from(node.port())) == port).expect("an owner of the slot")
     }
 
-    /// Blocks until the cluster is ready. Every running node must report `cluster_state:ok`, know all nodes,
-    /// and have a link to each running one. Messages published earlier would not reach the other nodes.
+    /// Blocks until the cluster is ready. Every running node must report `cluster_state:ok`, have discovered
+    /// all other nodes, and be connected to every running node. Messages published before then would not
+    /// reach the other nodes.
     pub fn wait_ok(&self) {
         let dead = self.nodes.iter().filter(|node| node.process().is_none()).count();
         let known = format!("cluster_known_nodes:{}\r\n", self.nodes.len());
@@ -115,14 +116,15 @@ impl Cluster {
             self.nodes.iter().filter(|node| node.process().is_some()).map(TestNode::wire).collect();
         let is_ready = |wire: &mut BlockingConnection| {
             let (nodes, info) = (wire.call(&["CLUSTER", "NODES"]), wire.call(&["CLUSTER", "INFO"]));
-            // A node that is still suspected may yet be declared failed, which takes the cluster down again.
+            // A node that is still flagged PFAIL may later be marked FAIL, which would take the cluster down
+            // again.
             let is_unreachable = |line: &&str| line.contains(" disconnected") || line.contains("fail?");
             nodes.as_str().is_some_and(|nodes| nodes.lines().filter(is_unreachable).count() <= dead)
                 && info
                     .as_str()
                     .is_some_and(|info| info.contains("cluster_state:ok") && info.contains(&known))
         };
-        // Check all in one pass: the first node may go down again while the last is coming up.
+        // Check all nodes in one pass, because the first node may go down again while the last is coming up.
         wait::until("every node is ok and linked to the others", || wires.iter_mut().all(is_ready));
     }
 
@@ -141,7 +143,7 @@ impl Cluster {
         self.nodes.len() - 1
     }
 
-    /// Starts a node on a copy of another node's files. Returns its index.
+    /// Starts a node from a copy of another node's data files. Returns the new node's index.
     pub fn add_copy(&mut self, index: usize) -> usize {
         let copy = self.nodes[index].start_copy_in(self.folder.path());
         self.nodes.push(copy);

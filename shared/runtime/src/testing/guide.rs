@@ -1,4 +1,4 @@
-//! Machines that run the commands from the guides in `docs/` verbatim.
+//! Runs the commands from the guides in `docs/` verbatim, on emulated machines.
 
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
@@ -13,7 +13,7 @@ pub const NAMES: [&str; 4] = ["one.example", "two.example", "three.example", "fo
 /// The data directory used in the guide.
 const DATA: &str = "/var/lib/rustidocs";
 
-/// The commands under a heading in the guide. There must be exactly `N`.
+/// Returns the commands under a heading in the guide. The section must contain exactly `N` commands.
 pub fn commands<const N: usize>(heading: &str) -> [String; N] {
     let prose: String = section(heading).split("```").step_by(2).collect();
     let joined = prose.replace("\\\n", "");
@@ -23,7 +23,7 @@ pub fn commands<const N: usize>(heading: &str) -> [String; N] {
 }
 
 fn section(heading: &str) -> String {
-    // Read at runtime, or every edit to a guide would rebuild everything.
+    // Read the guide at runtime, so that editing it does not trigger a full rebuild.
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/hosting");
     let guides = ["setup.md", "cluster.md"].map(|name| fs::read_to_string(docs.join(name)).expect(name));
     let mut sections = guides.iter().flat_map(|guide| guide.split("\n## "));
@@ -33,7 +33,7 @@ fn section(heading: &str) -> String {
 /// Servers in separate network namespaces. Only their directories and addresses differ from the guide.
 #[derive(Debug)]
 pub struct Servers {
-    /// Their network.
+    /// The emulated machines and network that the servers run on.
     pub machines: Machines,
     folder: TestDir,
 }
@@ -47,7 +47,7 @@ impl Servers {
         servers
     }
 
-    /// Maps each machine's host name to the address with the given number.
+    /// Maps each host name to an IP address. `numbers` holds the address number for each machine.
     pub fn map_host_names(&self, numbers: &[u8]) {
         for own in 0..numbers.len() {
             // Debian resolves a machine's own name to loopback.
@@ -105,7 +105,7 @@ impl Servers {
     /// Runs a command on a machine and returns its output.
     ///
     /// # Errors
-    /// The output, if the command fails.
+    /// Returns the command's output as the error if the command fails.
     pub fn try_run(&self, machine: u8, command: &str) -> Result<String, String> {
         let mut process = self.start(machine, command);
         let (status, printed) = (process.wait(), process.log().trim().to_owned());

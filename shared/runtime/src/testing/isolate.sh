@@ -4,7 +4,8 @@
 set -eu
 [ "$(id -u)" = 0 ] || map_root=--map-root-user
 
-# X servers on different networks choose the same display number, so their socket files must be private too.
+# X servers in different network namespaces pick the same display number, so their socket files must be
+# isolated too.
 exec unshare ${map_root-} --net --mount sh -euc '
     mount -n -t tmpfs tmpfs /run
     mkdir -p -m 1777 /tmp/.X11-unix

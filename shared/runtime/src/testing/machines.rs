@@ -1,7 +1,8 @@
 //! Emulates several machines on one host as network namespaces on a private bridge, so tests can create real
 //! partitions.
 //!
-//! Each machine has a second link to the test that is never cut, so the test can reach partitioned nodes.
+//! Each machine also has a direct link to the test process. That link is never disconnected, so the test can
+//! still reach partitioned nodes.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::Path;
@@ -24,8 +25,8 @@ const ISOLATED: &str = "RUSTIDOCS_TEST_ISOLATED";
 /// Runs the current test in a child process with a private network, where `body` can create [`Machines`].
 /// This needs no root privileges, and other tests see no network changes.
 ///
-/// List each such test in `xtask/src/test/requirements.rs`, so that it is reported as skipped on systems
-/// that forbid namespaces.
+/// List every test that calls this function in `xtask/src/test/requirements.rs`, so that it is reported as
+/// skipped on systems that do not allow namespaces.
 pub fn isolated(body: impl FnOnce()) {
     if std::env::var_os(ISOLATED).is_some() {
         return body();
@@ -72,13 +73,13 @@ impl Machines {
         self.disconnect(machine);
         let pids = Command::new("ip").args(["netns", "pids", &self.name(machine)]).output().expect("ip");
         let pids = String::from_utf8_lossy(&pids.stdout).into_owned();
-        // Kill the newest first, or a node would notice that its service has exited.
+        // Kill the newest process first, so that a node cannot react to its service exiting.
         for pid in pids.lines().rev().filter_map(|pid| Pid::from_raw(pid.parse().ok()?)) {
             let _ended = kill_process(pid, Signal::KILL);
         }
     }
 
-    /// Assigns a machine the address with this number.
+    /// Changes a machine's IP address to the one derived from the given number.
     pub fn set_address(&self, machine: u8, number: u8) {
         let name = self.name(machine);
         self.ip(&["-n", &name, "addr", "flush", "dev", "net"]);
@@ -153,7 +154,8 @@ impl Machines {
             let here = format!("test{machine}");
             self.ip(&["link", "add", &here, "type", "veth", "peer", "name", "test", "netns", &name]);
             self.ip(&["addr", "add", &format!("{}/30", self.test_link_address(machine, 1)), "dev", &here]);
-            // An IPv6 address would appear a second or two later, making Chromium abort its requests.
+            // Disable IPv6 address generation. Otherwise an address would be assigned a second or two later,
+            // causing Chromium to abort its requests.
             let _ = Command::new("ip").args(["link", "set", &here, "addrgenmode", "none"]).output();
             self.ip(&["link", "set", &here, "up"]);
             self.ip(&[
@@ -184,9 +186,9 @@ pub fn address(machine: u8) -> Ipv4Addr {
 /// A node or a document service on one of the machines.
 #[derive(Debug)]
 pub struct RemoteServer {
-    /// Address for the test, unaffected by partitions.
+    /// The address the test connects to. Not affected by partitions.
     pub test_address: SocketAddr,
-    /// Address for the other machines.
+    /// The address other machines connect to.
     pub address: SocketAddr,
     _process: Process,
 }
@@ -206,7 +208,7 @@ impl RemoteServer {
         RemoteServer { test_address, address: SocketAddr::from((address(machine), port)), _process: process }
     }
 
-    /// A connection for the test.
+    /// Opens a connection from the test to this server.
     pub fn wire(&self) -> BlockingConnection {
         BlockingConnection::connect_to(self.test_address)
     }
@@ -308,7 +310,7 @@ impl MultiHostCluster {
         });
     }
 
-    /// Blocks until every shard has two copies in sync.
+    /// Blocks until every shard's replica is in sync with its primary.
     pub fn wait_in_sync(&self) {
         wait::until("every shard is in sync", || {
             self.nodes.iter().filter(|node| node.replication("in_sync_copies:") == "2").count() == 3

@@ -1,4 +1,4 @@
-//! One server that speaks RESP: redis-server or our node.
+//! A single RESP server process: redis-server or rustidocs-node.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,11 +13,12 @@ use crate::fs::create_dir_all;
 pub enum ServerBinary {
     /// The installed redis-server.
     Redis,
-    /// Our rustidocs-node.
+    /// The rustidocs-node binary from this workspace.
     Ours,
 }
 
-/// Placeholder in node options for a free port, which [`TestNode::tls_port`] returns.
+/// Placeholder in node options that is replaced with a free port. [`TestNode::tls_port`] returns the chosen
+/// port.
 pub const TLS_PORT: &str = "TLS_PORT";
 
 /// A server on its own port. It can be killed and restarted with the same files.
@@ -51,7 +52,7 @@ impl TestNode {
         node
     }
 
-    /// Adds options that apply from the server's next start.
+    /// Adds options that take effect the next time the server starts.
     pub fn add_options(&mut self, options: &[&str]) {
         if options.contains(&TLS_PORT) {
             self.tls_port = Some(ports::free_port());
@@ -63,7 +64,7 @@ impl TestNode {
         self.options.extend(options.iter().map(real));
     }
 
-    /// Starts another server on a copy of this one's files, with the same options. It has its own port.
+    /// Starts another server on a new port, with the same options and a copy of this server's data files.
     pub fn start_copy_in(&self, parent: &Path) -> TestNode {
         let port = ports::free_port();
         let dir = parent.join(port.to_string());

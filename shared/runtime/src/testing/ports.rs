@@ -13,7 +13,7 @@ use crate::fs::{File, create_dir_all};
 use crate::rng::Rng;
 
 const FIRST: u64 = 10_500;
-/// No port collides with another's bus port, even at the end of a consecutive range.
+/// Chosen so that an allocated port never collides with a bus port, even at the end of a consecutive range.
 const LAST: u64 = FIRST + BUS_OFFSET as u64 - 100;
 
 /// Offset from a port to its bus port.
@@ -21,7 +21,8 @@ pub const BUS_OFFSET: u16 = 10_000;
 
 static TAKEN: Mutex<Vec<File>> = Mutex::new(Vec::new());
 
-/// Reserves a free port on 127.0.0.1 whose bus port is also free, until this process exits.
+/// Reserves a free port on 127.0.0.1 whose bus port is also free. The reservation lasts until this process
+/// exits.
 pub fn free_port() -> u16 {
     consecutive_free_ports(1)
 }

@@ -9,7 +9,7 @@ use redis_protocol::resp2::types::RangeFrame;
 use shared::resp::request::{DecodedRequest, decode};
 use shared::resp::{Protocol, ProtocolError, ReplyDecoder, Value, inline};
 
-/// The requests in a byte stream, and the error that ended it.
+/// The requests parsed from a byte stream, and the error that stopped parsing, if any.
 type Requests = (Vec<Vec<Vec<u8>>>, Option<ProtocolError>);
 
 /// Checks that splitting a request stream into chunks yields the same requests without panicking, even if the
@@ -18,7 +18,8 @@ pub fn check_chunked_requests(bytes: &[u8], cuts: &[usize]) {
     let whole = requests(bytes, &[]);
     let pieces = requests(bytes, cuts);
     assert_eq!(whole.0, pieces.0, "{}", bytes.escape_ascii());
-    // In a long request an error may be detected later, but nothing else may differ.
+    // For a long request, chunked parsing may detect an error later, but the results must otherwise be
+    // identical.
     assert!(pieces.1.is_none() || pieces.1 == whole.1, "{:?} {:?}", whole.1, pieces.1);
 }
 
@@ -56,7 +57,7 @@ fn requests(bytes: &[u8], cuts: &[usize]) -> Requests {
     (requests, None)
 }
 
-/// Checks that redis-protocol parses any request we accept the same way.
+/// Checks that redis-protocol gives the same result for every request that our parser accepts.
 pub fn requests_agree_with_redis_protocol(bytes: &[u8]) {
     // redis-protocol recurses at every level, so do not give it nested requests.
     let mut args = Vec::new();
@@ -92,7 +93,8 @@ fn replies(bytes: &[u8], cuts: &[usize], protocol: Protocol) -> (Vec<Value>, Opt
     (values, None)
 }
 
-/// Returns the chunks between these split points, each taken modulo the length.
+/// Returns the chunk ranges between the given split points. Each split point is taken modulo the input
+/// length.
 fn chunk_ranges(bytes: &[u8], cuts: &[usize]) -> Vec<Range<usize>> {
     let mut cuts: Vec<usize> = cuts.iter().map(|cut| cut % (bytes.len() + 1)).collect();
     cuts.sort_unstable();

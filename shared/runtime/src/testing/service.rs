@@ -31,7 +31,7 @@ impl Service {
 
     /// Starts the service with its own node on `node_port`. Documents and the log go in `folder`.
     pub fn start_standalone(folder: &Path, node_port: u16, options: &[&str]) -> Service {
-        // A directory with this name makes the service pick this port.
+        // The service derives the port from this directory's name.
         create_dir_all(folder.join(format!("cluster/{node_port}"))).expect("the folder of a node");
         Service::start_with(["--data", &folder.to_string_lossy()], folder, options)
     }

@@ -1,5 +1,5 @@
-//! Records recent network traffic, and prints it when a test fails. An assertion such as
-//! `assert!(reply.is_ok())`, or a wait that times out, then still shows what the server replied.
+//! Records recent network traffic and prints it when a test fails. This shows the server's reply even when
+//! the failure is a timeout or a bare assertion such as `assert!(reply.is_ok())`.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -9,7 +9,7 @@ use std::ops::Deref;
 use std::panic;
 use std::sync::Once;
 
-/// Number of reads and writes that each thread keeps.
+/// Maximum number of reads and writes recorded per thread.
 const ENTRIES_MAX: usize = 8;
 /// Longer reads and writes are truncated.
 const ENTRY_BYTES_MAX: usize = 1_500;

@@ -1,8 +1,9 @@
-//! TLS using rustls: certificates, keys and trust, all loaded from PEM files.
+//! TLS using rustls. Certificates, keys and trusted CAs are all loaded from PEM files.
 //!
 //! # Layout
 //!
-//! - [`ServerTls`], [`ClientTls`]: the two ends. [`super::net`] applies them to its connections.
+//! - [`ServerTls`], [`ClientTls`]: server and client configuration. [`super::net`] applies them to its
+//!   connections.
 //! - [`pem`]: PEM files. [`TrustError`]: why a server is not trusted.
 //! - `stream`: a TLS session over a socket. `session`: the session itself, without I/O.
 
@@ -28,7 +29,7 @@ use rustls::{
 };
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use self::pem::{Authorities, BadPem, Identity};
+use self::pem::{Identity, PemError, RootCertificates};
 use self::session::TlsEndpoint;
 pub(super) use self::session::TlsSession;
 pub(super) use self::stream::TlsStream;
@@ -65,9 +66,9 @@ pub enum ClientCertificates {
     /// No certificate is requested.
     Ignored,
     /// A certificate is optional, but if presented must be signed by these CAs.
-    Optional(Authorities),
+    Optional(RootCertificates),
     /// Every client must present a certificate signed by these CAs.
-    Required(Authorities),
+    Required(RootCertificates),
 }
 
 /// Server-side TLS configuration. Cheap to clone.
@@ -84,7 +85,7 @@ impl ServerTls {
         clients: &ClientCertificates,
         versions: &Versions,
         protocols: &[&str],
-    ) -> Result<ServerTls, BadPem> {
+    ) -> Result<ServerTls, PemError> {
         let provider = provider();
         let verifier = match clients {
             ClientCertificates::Ignored => WebPkiClientVerifier::no_client_auth(),
@@ -123,7 +124,8 @@ impl ServerTls {
 pub enum HostnameVerification {
     /// One of the names must match the host being connected to.
     Checked,
-    /// Names are not checked. Use when the CAs only sign trusted servers, as between cluster nodes.
+    /// Host names are not checked. Use this when the CAs only issue certificates to trusted servers, for
+    /// example within a cluster.
     Ignored,
 }
 
@@ -132,16 +134,16 @@ pub enum HostnameVerification {
 pub struct ClientTls(Arc<ClientConfig>);
 
 impl ClientTls {
-    /// Creates a client that trusts certificates from these CAs, and presents its own when a server requests
-    /// one.
+    /// Creates a client configuration that trusts the given CAs, and presents a client certificate when the
+    /// server requests one.
     ///
     /// # Errors
     /// A file has no usable content, or the key does not match the certificate.
     pub fn new(
-        authorities: &Authorities,
+        authorities: &RootCertificates,
         identity: Option<&Identity>,
         names: HostnameVerification,
-    ) -> Result<ClientTls, BadPem> {
+    ) -> Result<ClientTls, PemError> {
         let provider = provider();
         let refused = |why: String| authorities.invalid(why);
         let roots = Arc::new(authorities.roots()?);

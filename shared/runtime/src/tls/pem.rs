@@ -16,7 +16,7 @@ const SYSTEM_AUTHORITIES: [&str; 2] =
 
 /// The reason a PEM file is unusable.
 #[derive(Debug, thiserror::Error)]
-pub enum BadPem {
+pub enum PemError {
     /// The file cannot be read.
     #[error("{path}: {source}")]
     Unreadable {
@@ -43,19 +43,19 @@ struct PemFile {
 }
 
 impl PemFile {
-    fn read(path: &Path) -> Result<PemFile, BadPem> {
+    fn read(path: &Path) -> Result<PemFile, PemError> {
         let path = path.to_owned();
         match fs::read(&path) {
             Ok(text) => Ok(PemFile { path, text }),
-            Err(source) => Err(BadPem::Unreadable { path, source }),
+            Err(source) => Err(PemError::Unreadable { path, source }),
         }
     }
 
-    fn invalid(&self, why: impl Into<String>) -> BadPem {
-        BadPem::Useless { path: self.path.clone(), why: why.into() }
+    fn invalid(&self, why: impl Into<String>) -> PemError {
+        PemError::Useless { path: self.path.clone(), why: why.into() }
     }
 
-    fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, BadPem> {
+    fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, PemError> {
         let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&self.text).collect();
         match certificates {
             Ok(certificates) if certificates.is_empty() => Err(self.invalid("no certificate found")),
@@ -84,21 +84,21 @@ impl Identity {
     ///
     /// # Errors
     /// Either file cannot be read.
-    pub fn read(certificate: &Path, key: &Path) -> Result<Identity, BadPem> {
+    pub fn read(certificate: &Path, key: &Path) -> Result<Identity, PemError> {
         Ok(Identity { certificate: PemFile::read(certificate)?, key: PemFile::read(key)? })
     }
 
-    pub(super) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, BadPem> {
+    pub(super) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, PemError> {
         self.certificate.certificates()
     }
 
-    pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, BadPem> {
+    pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, PemError> {
         PrivateKeyDer::from_pem_slice(&self.key.text)
             .map_err(|_| self.key.invalid("no private key found, or the key is password-protected"))
     }
 
     /// Explains why rustls rejected this certificate and key.
-    pub(super) fn invalid(&self, error: &Error) -> BadPem {
+    pub(super) fn invalid(&self, error: &Error) -> PemError {
         match error {
             Error::InconsistentKeys(_) => {
                 self.key.invalid(format!("the key does not match {}", self.certificate.path.display()))
@@ -110,33 +110,33 @@ impl Identity {
 
 /// Trusted certificate authorities.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Authorities(PemFile);
+pub struct RootCertificates(PemFile);
 
-impl Authorities {
+impl RootCertificates {
     /// Reads a file with one or more certificates.
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn read(path: &Path) -> Result<Authorities, BadPem> {
-        PemFile::read(path).map(Authorities)
+    pub fn read(path: &Path) -> Result<RootCertificates, PemError> {
+        PemFile::read(path).map(RootCertificates)
     }
 
     /// Loads the system CAs.
     ///
     /// # Errors
     /// No CA bundle is found in the standard locations.
-    pub fn from_system() -> Result<Authorities, BadPem> {
+    pub fn from_system() -> Result<RootCertificates, PemError> {
         let [first, other] = SYSTEM_AUTHORITIES.map(Path::new);
-        Authorities::read(first).or_else(|error| Authorities::read(other).map_err(|_| error))
+        RootCertificates::read(first).or_else(|error| RootCertificates::read(other).map_err(|_| error))
     }
 
-    pub(super) fn roots(&self) -> Result<RootCertStore, BadPem> {
+    pub(super) fn roots(&self) -> Result<RootCertStore, PemError> {
         let mut roots = RootCertStore::empty();
         let (added, _) = roots.add_parsable_certificates(self.0.certificates()?);
         if added == 0 { Err(self.0.invalid("no valid certificates found")) } else { Ok(roots) }
     }
 
-    pub(super) fn invalid(&self, why: String) -> BadPem {
+    pub(super) fn invalid(&self, why: String) -> PemError {
         self.0.invalid(why)
     }
 }

@@ -15,7 +15,7 @@ const RECORD_OVERHEAD: usize = 64;
 /// An idle session frees buffers larger than this many bytes.
 const KEPT_BYTES: usize = 4 * 1024;
 
-/// One end of a session.
+/// The client or server side of a TLS session.
 pub(super) enum TlsEndpoint {
     Client(UnbufferedClientConnection),
     Server(UnbufferedServerConnection),
@@ -74,11 +74,12 @@ impl TlsSession {
         }
     }
 
-    /// Processes bytes from the network. Decrypted data goes to `reader`, and the rest is buffered.
+    /// Processes bytes from the network. Decrypted data is passed to `reader`, and anything it does not
+    /// accept is buffered.
     ///
     /// # Errors
-    /// The peer violated the protocol, or its certificate was rejected. The alert for it is queued in the
-    /// outgoing bytes.
+    /// The peer violated the protocol, or its certificate was rejected. The corresponding TLS alert is queued
+    /// for sending.
     pub(super) fn receive(&mut self, records: &mut [u8], reader: PlaintextSink<'_>) -> io::Result<()> {
         if self.incoming.is_empty() {
             let used = self.process(records, reader, Outgoing::Nothing)?;
@@ -265,7 +266,7 @@ fn handle<D>(
         })
         .map(|()| Progress::Busy),
         Ok(ConnectionState::TransmitTlsData(message)) => {
-            // It will be sent ahead of any later data.
+            // The message will be sent before any later data.
             message.done();
             Ok(Progress::Busy)
         }

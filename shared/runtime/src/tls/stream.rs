@@ -1,8 +1,8 @@
 //! A TLS session over a socket.
 //!
-//! Each write is one record, and only counts as written once the socket has accepted all of it, since the
-//! peer cannot read a partial record. As with a plain socket, a writer therefore knows what may have arrived
-//! if the connection is lost, and there is nothing to flush.
+//! Each write produces one TLS record. The data only counts as written once the socket has accepted the whole
+//! record, since the peer cannot read a partial record. As with a plain socket, the caller can therefore tell
+//! which data may have arrived if the connection is lost, and no flush is needed.
 
 use std::cell::RefCell;
 use std::io;
@@ -32,7 +32,7 @@ pub(crate) struct TlsStream<S> {
     /// Length in bytes of the data in a partially written record. The next write must start with the same
     /// data.
     unfinished: usize,
-    /// True once the handshake is complete and sent.
+    /// True once the handshake is complete and all handshake data has been sent.
     is_ready: bool,
     /// True once close_notify has been sent to the peer.
     said_goodbye: bool,
@@ -148,7 +148,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Notifies the peer that no more data follows. Anything else it sends is read and discarded.
+    /// Sends close_notify to the peer. Any further data from the peer is read and discarded.
     pub(crate) fn poll_close_notify(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.is_ready && !std::mem::replace(&mut self.said_goodbye, true) {
             self.session.send_close_notify()?;
@@ -156,7 +156,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         self.poll_flush(cx)
     }
 
-    /// Like the above, and also shuts down the socket's write side.
+    /// Like `poll_close_notify`, but also shuts down the socket's write side.
     pub(crate) fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_close_notify(cx))?;
         Pin::new(&mut self.socket).poll_shutdown(cx)

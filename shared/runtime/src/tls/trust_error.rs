@@ -4,7 +4,8 @@ use std::io;
 
 use rustls::{CertificateError, Error};
 
-/// The reason we aborted a TLS connection. The message completes a sentence about the server.
+/// The reason the client aborted a TLS connection. The error message is a fragment to be embedded in a
+/// sentence about the server.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TrustError {
     /// The certificate is not signed by a trusted CA.

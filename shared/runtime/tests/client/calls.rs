@@ -171,7 +171,7 @@ fn times_out_on_paused_server_and_reconnects() {
         assert!(matches!(read, Err(ClientError::Deadline(_))), "{read:?}");
         assert!(started.elapsed() > Duration::from_secs(2), "reads are tried again until the deadline");
         node.process().unwrap().resume();
-        // On resuming, the server finds one INCR in its socket buffer.
+        // When the server resumes, its socket buffer contains exactly one INCR.
         assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(1));
     });
 }
@@ -238,7 +238,7 @@ fn half_migrated_slot_is_served_by_both_nodes() {
 }
 
 #[test]
-fn unreachable_cluster_fails_within_the_deadline() {
+fn call_to_unreachable_cluster_fails_within_the_deadline() {
     run(async {
         let mut config = config(&[format!("127.0.0.1:{}", rustidocs_runtime::testing::ports::free_port())]);
         config.call_deadline = Duration::from_millis(300);
@@ -291,7 +291,8 @@ fn blocking_call_does_not_delay_others() {
     });
 }
 
-/// Kills a primary permanently. Its replica takes over, and calls and subscriptions continue there.
+/// Kills a primary permanently. Its replica is promoted, and calls and subscriptions continue on the new
+/// primary.
 #[test]
 fn calls_and_subscriptions_follow_a_failover() {
     let mut cluster = Cluster::redis(3, 1);

@@ -195,8 +195,8 @@ fn edits_lost_by_killed_primary_are_republished() {
     });
 }
 
-/// Tests a late barrier. A barrier only covers writes on its own connection; on a new one it would succeed
-/// immediately and prove nothing.
+/// Tests a durability barrier that runs after the edit's connection was lost. A barrier only covers writes on
+/// its own connection, so on a new connection it would succeed immediately without confirming the edit.
 #[test]
 fn barrier_on_new_connection_does_not_confirm_earlier_edits() {
     let cluster = Cluster::redis(3, 1);
@@ -217,7 +217,7 @@ fn barrier_on_new_connection_does_not_confirm_earlier_edits() {
             listed(&mut wire, "cmd=wait").is_some()
         });
         document_client.publish(&b"second"[..]).await.unwrap();
-        // That connection drops, and the server loses the edit sent on it.
+        // Drop the second connection and make the server lose the edit that was sent on it.
         let other = listed(&mut wire, "cmd=exec").unwrap();
         assert_eq!(wire.call(&["CLIENT", "KILL", "ID", &other]).as_int(), Some(1));
         assert_eq!(wire.call(&["XTRIM", &notes().log_key(), "MAXLEN", "1"]).as_int(), Some(1));

@@ -10,7 +10,7 @@ use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Certificates, TestDir, TestNode, ports};
 use rustidocs_runtime::time::{Duration, timeout};
-use rustidocs_runtime::tls::pem::{Authorities, Identity};
+use rustidocs_runtime::tls::pem::{Identity, RootCertificates};
 use rustidocs_runtime::tls::{ClientCertificates, ClientTls, HostnameVerification, ServerTls, Versions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -20,9 +20,9 @@ fn identity([certificate, key]: [String; 2]) -> Identity {
     Identity::read(Path::new(&certificate), Path::new(&key)).unwrap()
 }
 
-/// Both ends of a connection whose server has this certificate.
+/// Returns both ends of a TLS connection whose server uses the given certificate.
 async fn pair(certificates: &Certificates, server: [String; 2]) -> (TcpStream, TcpStream) {
-    let authorities = Authorities::read(Path::new(&certificates.authority())).unwrap();
+    let authorities = RootCertificates::read(Path::new(&certificates.authority())).unwrap();
     let ignored = ClientCertificates::Ignored;
     let server = ServerTls::new(&identity(server), &ignored, &Versions::default(), &[]).unwrap();
     let client = ClientTls::new(&authorities, None, HostnameVerification::Checked).unwrap();
@@ -52,7 +52,7 @@ async fn echo(stream: TcpStream) {
 }
 
 #[test]
-fn bytes_arrive_in_order_at_any_size() {
+fn preserves_byte_order_for_any_payload_size() {
     let folder = TestDir::new("streams");
     let certificates = Certificates::new(folder.path(), "ours");
     let issued = certificates.issue("node");
@@ -112,7 +112,7 @@ fn reply_received_before_write_failure_is_readable() {
 }
 
 #[test]
-fn wrong_host_certificate_fails_on_both_sides() {
+fn hostname_mismatch_fails_handshake_on_both_sides() {
     let folder = TestDir::new("streams");
     let certificates = Certificates::new(folder.path(), "ours");
     let nameless = certificates.issue_without_host("nameless");

@@ -1,5 +1,5 @@
-//! Tests editing on a cluster of our nodes while they are killed and paused one at a time and slots migrate
-//! between them. Every edit reported as saved must exist at the end.
+//! Tests editing on a rustidocs-node cluster while slots are migrating and nodes are killed or paused, one at
+//! a time. Every edit reported as saved must still exist at the end.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,7 +21,8 @@ const WRITERS: usize = 20;
 const EDITS: usize = 4;
 /// Number of faults in a normal run and in a deep run.
 const FAULTS: (usize, usize) = (3, 12);
-/// Approximate duration of a slot migration here, in milliseconds. Faults can occur at any point during it.
+/// Approximate duration of a slot migration in this test, in milliseconds. Faults can occur at any point
+/// during a migration.
 const MIGRATION_MS: u64 = 120;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -48,7 +49,8 @@ fn is_settled(cluster: &Cluster) -> bool {
     })
 }
 
-/// Migrates a document's slot and a few following ones to another primary, if the nodes agree.
+/// Tries to migrate a document's slot and the next few slots to another primary. The nodes may reject the
+/// migration.
 fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
     let slot = i64::from(Slot::for_key(format!("{{{document}}}").as_bytes()).number());
     let node = cluster.nodes().iter().find(|node| node.process().is_some()).expect("a running node");
@@ -77,11 +79,11 @@ fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
 struct Editors {
     stop: AtomicBool,
     saved: AtomicUsize,
-    /// Longest wait for *saved* by any writer, in milliseconds.
+    /// The longest time any writer waited for its edits to be saved, in milliseconds.
     longest_ms: AtomicUsize,
 }
 
-/// Publishes numbered edits until stopped. Returns those reported as saved.
+/// Publishes numbered edits until stopped. Returns the edits that were reported as saved.
 async fn edit(document_client: DocumentClient, writer: usize, editors: Arc<Editors>) -> BTreeSet<String> {
     let mut saved = BTreeSet::new();
     let mut number = 0;
@@ -139,7 +141,8 @@ fn saved_edits_survive_kills_and_pauses_during_migration() {
                 time::sleep(Duration::from_millis(500 + rng.below(2_000))).await;
                 cluster.node(node).process().unwrap().resume();
             }
-            // Inject faults one at a time, each only once every edit would survive it.
+            // Inject one fault at a time. First wait until the cluster has recovered enough for every edit to
+            // survive another fault.
             let deadline = Instant::now() + TIMEOUT;
             while !is_in_sync(&cluster)
                 || !is_settled(&cluster)

@@ -50,7 +50,7 @@ impl Proxy {
     }
 }
 
-/// Returns true the first time the bytes contain the word.
+/// Returns true if the bytes contain the trigger word. The trigger only fires once.
 async fn take_trigger(word: &Mutex<Option<String>>, bytes: &[u8]) -> bool {
     let sent = String::from_utf8_lossy(bytes);
     word.lock().await.take_if(|word| sent.contains(&format!("\r\n{word}\r\n"))).is_some()

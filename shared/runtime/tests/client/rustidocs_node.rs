@@ -52,7 +52,7 @@ fn save_confirmation_waits_for_replica_fsync() {
         assert!(timeout(Duration::from_millis(700), document_client.wait_until_saved()).await.is_err());
         cluster.node(replica).process().unwrap().resume();
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
-        // Its primary is gone, so it has only the data on its own disk.
+        // The primary is down, so the replica can only recover data from its own disk.
         cluster.node_mut(replica - 3).kill();
         cluster.node_mut(replica).kill();
         cluster.node_mut(replica).start();
@@ -77,7 +77,7 @@ fn edits_are_saved_while_replica_is_down() {
         cluster.node_mut(replica).kill();
         document_client.publish(&b"second"[..]).await.unwrap();
         timeout(TIMEOUT, document_client.wait_until_saved()).await.unwrap();
-        // The replica returns, and the primary waits for it again.
+        // Once the replica is back, the primary waits for its acknowledgments again.
         cluster.node_mut(replica).start();
         cluster.wait_ok();
         document_client.publish(&b"third"[..]).await.unwrap();

@@ -4,7 +4,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Cluster, TestDir, TestNode};
 
 #[test]
-fn redis_cluster_of_three_primaries_survives_a_kill() {
+fn three_primary_redis_cluster_survives_node_crash() {
     let mut cluster = Cluster::redis(3, 0);
     let owner = cluster.owner_of("doc:{notes}");
     assert_eq!(owner, 1, "slot 9,643 lies in the second third");
@@ -18,7 +18,7 @@ fn redis_cluster_of_three_primaries_survives_a_kill() {
 }
 
 #[test]
-fn redis_cluster_replicates_to_its_replicas() {
+fn redis_cluster_replicates_writes() {
     let cluster = Cluster::with_options(ServerBinary::Redis, 3, 1, &[]);
     let role = cluster.node(3).wire().call(&["ROLE"]);
     assert_eq!(role.elements().and_then(|role| role[0].as_str()), Some("slave"));

@@ -144,8 +144,8 @@ fn slow_reader_is_notified_of_lost_messages() {
         let mut slow = client.subscribe("c").await.unwrap();
         let mut fast = client.subscribe("c").await.unwrap();
         const MESSAGES: usize = 3 * shared::limits::SUBSCRIPTION_MESSAGES_MAX;
-        // The fast reader consumes each message before the next is published, so a stall cannot make it lag
-        // too.
+        // The fast reader consumes each message before the next is published, so it cannot fall behind even
+        // if the test stalls.
         for n in 0..MESSAGES {
             client.call(Command::new("PUBLISH").arg("c").int(n as i64)).await.unwrap();
             assert_eq!(next_payload(&mut fast).await, n.to_string());

@@ -6,7 +6,7 @@ use rustidocs_runtime::client::{Address, Client, ClientConfig};
 use rustidocs_runtime::testing::{Cluster, TestNode};
 use rustidocs_runtime::time::Duration;
 
-/// Runs a test on a multi-threaded runtime, as the service uses.
+/// Runs a test on a multi-threaded runtime, like the one the service uses.
 pub(crate) fn run<T>(test: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(test)

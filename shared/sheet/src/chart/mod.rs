@@ -17,8 +17,8 @@
 //! | `style` | the text box style, encoded like a cell style |
 //! | `layout` | single-letter flags, see [`DataLayout`] |
 //!
-//! A chart that lacks `kind`, `data` or `at` is ignored. `suggest` suggests the initial settings for a new
-//! chart.
+//! A chart that lacks `kind`, `data` or `at` is ignored. The `suggest` module chooses the initial settings
+//! for a new chart.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub(super) mod suggest;
 /// Prefix of chart keys in a sheet's shared map.
 const PREFIX: &str = "chart/";
 
-/// Maximum property size that is read, in bytes. Images may be larger.
+/// Maximum size in bytes of a chart property when reading. Image properties may be larger.
 const PROPERTY_BYTES_MAX: usize = 16 * 1024;
 
 /// Default chart width and height, in pixels.
@@ -66,7 +66,8 @@ pub struct Chart {
     pub offset: [u32; 2],
     /// Series stacking mode.
     pub stacking: Stacking,
-    /// Explicit series, if they are not just the rows or columns of one range. References are in stored form.
+    /// Explicitly defined series, used when they cannot be derived from the rows or columns of a single
+    /// range. References are in stored form.
     pub series: Vec<ChartSeries>,
     /// The image of a [`ChartKind::Picture`].
     pub picture: Option<SheetImage>,
@@ -93,16 +94,16 @@ pub enum Stacking {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ChartSeries {
-    /// The name, unless it comes from a cell.
+    /// The literal series name, used if the name does not come from a cell.
     pub name: String,
     /// References to the name, the point labels or coordinates, and the values. The first two may be empty.
     pub cells: [String; 3],
-    /// Point labels, unless they come from cells.
+    /// Literal point labels, used if the labels do not come from cells.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<String>,
-    /// Whether it is drawn as a line regardless of the chart kind.
+    /// Whether the series is drawn as a line regardless of the chart kind.
     pub is_line: bool,
-    /// Whether it uses the secondary axis on the right.
+    /// Whether the series uses the secondary axis on the right.
     pub is_secondary: bool,
     /// Whether hidden rows and columns are plotted too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -214,7 +215,7 @@ pub struct ChartChange {
 pub enum ChartAction {
     /// Inserts a chart of these cells, or of the table around a single cell.
     Insert(CellRange),
-    /// Inserts a chart of several non-adjacent ranges. The first may hold the point labels.
+    /// Inserts a chart for several non-adjacent ranges. The first range may contain the point labels.
     InsertApart(Vec<CellRange>),
     /// Changes the chart with this id.
     Change(String, Box<ChartChange>),

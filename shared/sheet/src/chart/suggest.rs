@@ -23,7 +23,7 @@ pub(crate) struct ChartSuggestion {
 enum ContentKind {
     Nothing,
     Text,
-    /// A date or time. More often a label than a value.
+    /// A date or time. In charts, these are usually labels rather than values.
     DateTime,
     Number(f64),
     /// Formula results are assumed to be numbers.
@@ -41,7 +41,8 @@ impl ChartSuggestion {
         let first_row: Vec<ContentKind> = first_row.map(|col| content(range.first_row, col)).collect();
         let first_col = (range.first_row + usize::from(many_rows)..=range.last_row).take(SAMPLE);
         let first_col: Vec<ContentKind> = first_col.map(|row| content(row, range.first_col)).collect();
-        // An empty corner implies headers on both sides, even if they are years.
+        // An empty top-left cell implies both a header row and a header column, even if the headers are
+        // years.
         let has_empty_corner =
             many_rows && many_cols && content(range.first_row, range.first_col) == ContentKind::Nothing;
         let is_filled = |cells: &[ContentKind]| cells.iter().all(|cell| *cell != ContentKind::Nothing);
@@ -75,7 +76,7 @@ fn are_labels(cells: &[ContentKind]) -> bool {
     cells.iter().any(is_name) && cells.iter().all(|cell| is_name(cell) || *cell == ContentKind::Nothing)
 }
 
-/// Returns true if the cells count upward, as years do.
+/// Returns true if the cells form an ascending sequence, such as years.
 fn are_sequential(cells: &[ContentKind]) -> bool {
     let numbers: Option<Vec<f64>> = cells
         .iter()

@@ -1,19 +1,19 @@
 //! Conflicts: entered values that a concurrent edit has replaced or deleted.
 //!
-//! Every local write to a cell also adds a *record* with its value and author, and removes the records that
-//! the author has seen in that cell. A remaining record whose value is not visible is a conflict. Every
-//! replica derives the same list, so none has to observe the collision itself. See
-//! `docs/decisions/conflicts.md` for the rationale and cost.
+//! Every local write to a cell also adds a *write record* with the value and author, and removes that cell's
+//! records that the author had already seen. Any remaining record whose value is not visible is a conflict.
+//! Every replica derives the same list from the records, so conflicts need not be detected at the moment they
+//! occur. See `docs/decisions/conflicts.md` for the rationale and cost.
 //!
 //! # Layout
 //!
 //! - `records`: the stored records and their index. `tracking`: keeps them in sync with edits.
-//! - `seen`: how much of the document a user had seen.
-//! - `tears`: a second kind of conflict, between a move and a range.
+//! - `seen`: tracks which writes a user had seen when they started a command.
+//! - `torn_ranges`: conflicts between a row or column move and a concurrently written range reference.
 
 mod records;
 mod seen;
-mod tears;
+mod torn_ranges;
 mod tracking;
 
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ use records::{RecordKey, as_rewrite};
 pub(crate) use records::{Records, WriteTarget};
 pub use seen::SeenToken;
 use serde::{Deserialize, Serialize};
-pub(crate) use tears::Tears;
+pub(crate) use torn_ranges::TornRanges;
 pub(crate) use tracking::{ConflictTracker, SheetWrites, WriteKind};
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -43,29 +43,30 @@ const LISTED_CHARS_MAX: usize = 500;
 /// The unresolved conflicts of a workbook.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, TS, ToSchema)]
 pub struct Conflicts {
-    /// The first 100: conflicts with moves, and then values by sheet, row and column.
+    /// The first 100 conflicts. Move conflicts come first, followed by value conflicts sorted by sheet, row
+    /// and column.
     pub conflicts: Vec<Conflict>,
     /// The total number of conflicts.
     pub total: usize,
 }
 
-/// A value that was replaced or deleted, or a range that was changed, by a user who had not seen it.
+/// A value that was overwritten or deleted, or a range that was altered, by another user's concurrent edit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, TS, ToSchema)]
 pub struct Conflict {
     /// Identifies the conflict in `resolve_conflicts`.
     pub id: String,
     /// The name of the sheet.
     pub sheet: String,
-    /// The cell address, such as `B7`. In a deleted row or column, the address the cell would have if
-    /// restored. Null in a deleted sheet.
+    /// The cell address, such as `B7`. If the row or column was deleted, this is the address the cell would
+    /// have if restored. Null if the sheet was deleted.
     pub cell: Option<String>,
-    /// The part that was deleted along with the cell, or null.
+    /// The row, column or sheet that was deleted along with the cell, or null.
     pub deleted: Option<DeletedPart>,
     /// The axis of another user's concurrent move, or null. If set, `lost` is the intended range and
-    /// `current` is that range now. Both are empty if there is nothing to restore, as for a row that was left
-    /// behind.
+    /// `current` is the range after the move. Both are empty if there is nothing to restore, for example when
+    /// a new row was not included in the move.
     pub moved: Option<Axis>,
-    /// The value that is not visible.
+    /// The value that was overwritten or deleted.
     pub lost: AuthoredValue,
     /// The cell's current value. After a deletion, it is empty and attributed to the user who deleted it.
     pub current: AuthoredValue,
@@ -90,7 +91,7 @@ pub enum DeletedPart {
     Sheet,
 }
 
-/// The side of a conflict that a user keeps.
+/// The side to keep when resolving a conflict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ConflictSide {
@@ -101,8 +102,8 @@ pub enum ConflictSide {
 }
 
 impl SheetDocument {
-    /// Lists the unresolved conflicts, with numbers and dates formatted for `locale`. A corrupt document has
-    /// none.
+    /// Lists the unresolved conflicts, with numbers and dates formatted for `locale`. Returns an empty list
+    /// if the document is corrupt.
     pub fn conflicts(&self, locale: &Locale) -> Conflicts {
         let sheets = self.workbook.sheets();
         let place = |record: &RecordKey| {
@@ -157,7 +158,8 @@ impl SheetDocument {
                 for deletion in deletions {
                     deletion.entry(txn, sheets, &sheet).and_then(|(map, key)| map.remove(txn, &key));
                 }
-                // Even an unchanged value needs a new record, because the old one is resolved.
+                // Add a new write record even if the value is unchanged, because the old record is now marked
+                // as resolved.
                 target.entry(txn, sheets, &sheet).map(|(map, key)| map.insert(txn, key, value));
             }
         };
@@ -203,7 +205,8 @@ impl SheetDocument {
         }
     }
 
-    /// Returns the position that a record's cell has, or would have if it were restored.
+    /// Returns the position of a write record's cell. For a deleted cell, returns the position it would have
+    /// if restored.
     fn position_of(&self, record: &RecordKey) -> Option<Position> {
         let index = |lines: &Dimension, line: DimensionKey| {
             Some(lines.span(line, lines.at(lines.len().checked_sub(1)?)?)?.0)

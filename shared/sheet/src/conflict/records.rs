@@ -1,8 +1,8 @@
-//! Write records in the Yjs document, and their index.
+//! The records of cell writes that are stored in the Yjs document, and an index over them.
 //!
 //! The root `cellWrites` maps a [`BatchId`] to a Y.Array: `[sheet, author, target, value, target, value, …]`.
-//! Only its author inserts into a batch, and anyone can delete from it, so concurrent records never collide.
-//! The root `resolvedConflicts` has the [`RecordKey`] of each resolved conflict.
+//! Any replica can delete from a batch, but only the batch's author inserts into it, so concurrent records
+//! never collide. The root `resolvedConflicts` holds the [`RecordKey`] of each resolved conflict.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -20,18 +20,19 @@ use yrs::{
 };
 
 use super::SeenToken;
-use super::tears::TEAR;
+use super::torn_ranges::TEAR;
 use crate::document::read;
 use crate::edit::base36;
 use crate::{SheetId, key};
 
-/// The maximum number of records in a batch. A batch is reread whenever one of them is removed.
+/// The maximum number of records in a batch. The whole batch is reread whenever one of its records is
+/// removed.
 const BATCH_RECORDS_MAX: usize = 64;
 
 /// The maximum number of cells in a small edit.
 pub(super) const SMALL_EDIT_CELLS: usize = 2;
 
-/// A Lamport time, and the replica that wrote the batch.
+/// Identifies a batch by its Lamport timestamp and the replica that wrote it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct BatchId {
     pub(super) time: u64,
@@ -40,11 +41,11 @@ pub(super) struct BatchId {
 
 /// The target of a write: a cell, or the deletion flag of a sheet, row or column.
 ///
-/// - The record of an entered value is that value.
-/// - The record of a rewritten formula is `[formula, batches]`, listing the batches whose formula it
-///   represents.
-/// - The record of a deletion is `[batches, keys]`, listing the batches whose values the user knowingly
-///   deleted and the keys of the row's cells beside a sorted range.
+/// - For an entered value, the record is the value itself.
+/// - For a rewritten formula, the record is `[formula, batches]`, where `batches` lists the batches that
+///   contain the original formula.
+/// - For a deletion, the record is `[batches, keys]`. `batches` lists the batches whose values the user had
+///   seen before deleting them, and `keys` lists the row's cells that lie next to a sorted range.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum WriteTarget {
     Sheet,
@@ -65,11 +66,11 @@ pub(super) struct RecordKey {
 struct RecordBatch {
     sheet: SheetId,
     author: Arc<str>,
-    /// In the order of the shared array.
+    /// The batch's targets, in the same order as in the shared array.
     targets: Vec<WriteTarget>,
 }
 
-/// Changes that the index has not read yet.
+/// Changes that have not been indexed yet.
 #[derive(Default)]
 struct UnindexedChanges {
     batches: BTreeSet<BatchId>,
@@ -117,7 +118,7 @@ impl Records {
         Records { root, resolved, values, batches, latest, stale, confirmations_changed }
     }
 
-    /// Returns true if a tear was confirmed or reopened since the last call.
+    /// Returns true if a move conflict was resolved or reopened since the last call.
     pub(super) fn take_confirmations_changed(&self) -> bool {
         self.confirmations_changed.swap(false, Ordering::Relaxed)
     }
@@ -174,7 +175,7 @@ impl Records {
             let pairs =
                 records.iter().flat_map(|(target, value)| [Any::String(target.encode()), value.clone()]);
             let array = self.root.insert(txn, last.to_string(), ArrayPrelim::default());
-            // Unlike a prefilled array, a range is stored as a single block.
+            // Use `insert_range`, which stores the values as a single block. A prefilled array would not.
             array.insert_range(txn, 0, [sheet, author].map(Any::from).into_iter().chain(pairs));
         }
     }
@@ -231,7 +232,7 @@ impl Records {
 
     /// Returns the timestamp that a replica's next batch must exceed.
     pub(super) fn time(&self, client: ClientId) -> u64 {
-        // A faulty peer must not exhaust the clock.
+        // Prevent a faulty peer from pushing the Lamport clock to its maximum value.
         let others = self.latest.values().copied().max().unwrap_or(0).min(u64::MAX / 2);
         others.max(self.latest.get(&client).copied().unwrap_or(0))
     }
@@ -251,8 +252,9 @@ impl RecordBatch {
     }
 }
 
-/// Estimates whether an update replaces or clears more than two cells or other entries. Deletions do not
-/// identify their targets, so record deletions are inferred from the records it adds.
+/// Estimates whether an update replaces or clears more than two cells or other entries. Yjs deletions do not
+/// identify their targets, so the number of deleted write records is inferred from the records that the
+/// update adds.
 pub fn removes_many_cells(update: &Update<'_>) -> bool {
     // Deleting a batch's last record also deletes the array and its header.
     const RECORD_CLOCKS: usize = 5;
@@ -291,7 +293,7 @@ pub(super) fn as_text(value: &Any) -> Option<&str> {
 }
 
 impl BatchId {
-    /// Encodes batches that are in ascending order.
+    /// Encodes a list of batch ids, which must be in ascending order.
     pub(super) fn encode_list(batches: impl Iterator<Item = BatchId>) -> Any {
         Any::Array(batches.map(|id| id.to_string().into()).collect())
     }

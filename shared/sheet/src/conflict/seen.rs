@@ -1,4 +1,4 @@
-//! Tracks how much of a document a user had seen when starting a command.
+//! Tracks which writes a user had seen when they started a command.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,8 @@ const REPLICAS_MAX: usize = 16;
 /// The latest write of each recently active replica. As JSON, it is an opaque string that is valid on every
 /// replica of the document.
 ///
-/// A user's view can be older than the replica that runs the command: a browser may have been offline, or an
-/// open cell editor may have covered a new value.
+/// A user's view can lag behind the replica that runs the command: the web client may have been offline, or
+/// an open cell editor may have hidden a new value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub struct SeenToken(Vec<BatchId>);
@@ -29,12 +29,13 @@ impl SeenToken {
 
     pub(super) fn includes(&self, batch: BatchId) -> bool {
         let latest = self.0.iter().find(|latest| latest.client == batch.client);
-        // If the list is full, any omitted replica last wrote no later than the list's final entry.
+        // If the list is full, the latest write of any omitted replica is no newer than the last entry in the
+        // list.
         latest.or(self.0.get(REPLICAS_MAX - 1)).is_some_and(|latest| batch.time <= latest.time)
     }
 }
 
-/// Malformed parts count as not seen, which can only add conflicts.
+/// Malformed entries are treated as unseen writes, which at worst reports extra conflicts.
 impl From<String> for SeenToken {
     fn from(token: String) -> SeenToken {
         SeenToken(token.split(' ').take(REPLICAS_MAX).filter_map(BatchId::parse).collect())

@@ -1,4 +1,4 @@
-//! Records local writes, and works out which records are conflicts.
+//! Records local writes and determines which of the recorded writes are in conflict.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,19 +9,21 @@ use super::SeenToken;
 use super::records::{BatchId, RecordKey, SMALL_EDIT_CELLS, WriteTarget, as_rewrite, as_text};
 use crate::{AuthorId, Cell, CellKey, Sheet, SheetDocument, SheetEdit, SheetId, WorkbookChange, formula};
 
-/// The number of writer switches that a replica remembers. Older writes are treated as another user's.
+/// Maximum number of author changes that a replica tracks. Older writes are treated as if another user had
+/// made them.
 const TURNS_MAX: usize = 4_096;
 
-/// Larger writes are not recorded, because the records could push the edit over its size limit.
+/// Writes to more cells than this are not recorded, because the records could push the edit over its size
+/// limit.
 const RECORDED_CELLS_MAX: usize = 100_000;
 
-/// The number of concurrent deletions or rewrites of one target that are examined.
+/// Maximum number of concurrent deletions or rewrites to examine per target.
 const CONCURRENT_MAX: usize = 16;
 
-/// The number of replaced values whose authors are remembered for undo.
+/// Maximum number of overwritten values whose authors are kept for undo.
 const REPLACED_MAX: usize = 4_096;
 
-/// The meaning of a local write.
+/// The kind of local write.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum WriteKind {
     /// A new value. Undo and version restore can also write to deleted cells, which is not a conflict.
@@ -29,7 +31,7 @@ pub(crate) enum WriteKind {
     Entry,
     /// A value restored by undo.
     Undo,
-    /// A new value that the user expects to see even if its cell is deleted.
+    /// A new value that must not be silently dropped, even though its cell is deleted.
     IntoDeleted,
     /// A formula rewritten to an equivalent form.
     Rewrite,
@@ -40,22 +42,23 @@ pub(crate) enum WriteKind {
 pub(crate) struct SheetWrites {
     pub(crate) sheet: SheetId,
     pub(crate) targets: Vec<WriteTarget>,
-    /// True after a sort, which can move the cells beside it into deleted rows.
+    /// True after a sort, which can move cells next to the sorted range into deleted rows.
     pub(crate) is_sorted: bool,
 }
 
-/// The conflicts of a replica, and the user who is editing it.
+/// Tracks a replica's conflicts and the user who is currently editing.
 #[derive(Debug, Default)]
 pub(crate) struct ConflictTracker {
-    /// Unresolved records whose values are not visible. False for a formula that is only anchored differently
-    /// from the current one. It becomes a conflict if their ranges drift apart.
+    /// Unresolved records whose values are not visible. The flag is false for a formula that differs from the
+    /// current one only in how its ranges are anchored. That formula becomes a conflict only if the ranges
+    /// later diverge.
     lost: BTreeMap<RecordKey, bool>,
     pub(super) writer: String,
     seen: Option<SeenToken>,
     pub(crate) kind: WriteKind,
     /// The last value that this replica replaced in each target, with its author.
     replaced: BTreeMap<(SheetId, WriteTarget), (Any, String)>,
-    /// The author of this replica's batches after each timestamp.
+    /// Maps each timestamp to the user who wrote this replica's subsequent batches.
     turns: BTreeMap<u64, (AuthorId, String)>,
 }
 
@@ -82,20 +85,20 @@ impl ConflictTracker {
         }
     }
 
-    /// Returns true if the current writer wrote the local batch with this time.
+    /// Returns true if the current user wrote the local batch with the given timestamp.
     fn is_own(&self, time: u64) -> bool {
         self.turns.range(..time).next_back().map(|(_, user)| user) == self.turns.values().next_back()
     }
 }
 
 impl SheetDocument {
-    /// Sets the name under which the following edits are recorded. If they replace or delete a value that is
-    /// newer than `seen`, it becomes a conflict. `None` means that the user sees the current document.
+    /// Sets the author name for subsequent edits. If an edit replaces or deletes a value that is newer than
+    /// `seen`, that value is reported as a conflict. `None` means that the user's view is up to date.
     pub fn set_writer(&mut self, name: &str, seen: Option<SeenToken>) {
         (self.tracker.writer, self.tracker.seen) = (name.to_owned(), seen);
     }
 
-    /// Returns the token of a user who sees the current document.
+    /// Returns the [`SeenToken`] for the current state of the document.
     pub fn seen(&self) -> SeenToken {
         self.records.seen()
     }
@@ -107,8 +110,8 @@ impl SheetDocument {
         result
     }
 
-    /// Attributes an unseen value to the writer, who entered the same value. This happens when a browser
-    /// retries a command after reconnecting.
+    /// Attributes a value to the current user if they entered the same value without having seen it. This
+    /// happens when a web client retries a command after reconnecting.
     pub(crate) fn adopt(
         &mut self,
         edit: &mut SheetEdit,
@@ -160,7 +163,7 @@ impl SheetDocument {
         Ok(update)
     }
 
-    /// Returns the records for local writes, and adds those that they supersede to `replaced`.
+    /// Returns the records for local writes, and adds the records they supersede to `replaced`.
     fn new_records(
         &self,
         txn: &impl ReadTxn,
@@ -182,8 +185,8 @@ impl SheetDocument {
             replaced.extend(old.into_iter().map(|(record, _)| record.clone()));
             let record = match value {
                 Any::Null if !target.is_cell() => continue,
-                // An empty cell's record identifies its author in a conflict, and lets the history
-                // distinguish small edits from large ones.
+                // The record for a cleared cell identifies who cleared it in case of a conflict, and lets the
+                // history distinguish small edits from large ones.
                 Any::Null if rivals.is_empty() && targets.len() > SMALL_EDIT_CELLS => continue,
                 _ if !target.is_cell() => {
                     let batches = BatchId::encode_list(deleted.get(target).into_iter().flatten().copied());
@@ -197,7 +200,7 @@ impl SheetDocument {
                     )
                 }
                 _ if !is_recorded && rivals.is_empty() => continue,
-                // This competes with concurrent values, but cannot itself be lost.
+                // This write can conflict with concurrent values, but is never itself reported as lost.
                 value
                     if self.tracker.kind != WriteKind::IntoDeleted
                         && !self.enclosing_deletions(sheet, target).is_empty() =>
@@ -211,7 +214,8 @@ impl SheetDocument {
         added
     }
 
-    /// Returns, for each deletion among `targets`, the batches whose values the writer may discard.
+    /// For each deletion in `targets`, returns the batches whose values the current user can delete without
+    /// causing a conflict.
     fn discardable_batches(
         &self,
         sheet: &SheetId,
@@ -228,7 +232,7 @@ impl SheetDocument {
         deleted
     }
 
-    /// Returns true if the writer entered a record's value, or has seen it in its cell.
+    /// Returns true if the current user entered the record's value or has seen that value in the cell.
     fn may_discard(&self, record: &RecordKey) -> bool {
         let (tracker, batch) = (&self.tracker, record.batch);
         let is_own = || batch.client == self.document.client() && tracker.is_own(batch.time);
@@ -243,7 +247,7 @@ impl SheetDocument {
             && if tracker.is_open(record) { is_corrected() } else { tracker.has_seen(batch) || is_own() }
     }
 
-    /// Returns the author of a new record. Undo restores the previous author's work.
+    /// Returns the author for a new record. A value restored by undo is attributed to its original author.
     fn author_of(&self, sheet: &SheetId, target: &WriteTarget, value: &Any) -> &str {
         if self.tracker.kind != WriteKind::Undo || *value == Any::Null {
             return &self.tracker.writer;
@@ -255,8 +259,8 @@ impl SheetDocument {
         }
     }
 
-    /// Updates the conflicts after a transaction, and adds [`WorkbookChange::Conflicts`] if their list may
-    /// differ.
+    /// Updates the conflicts after a transaction, and adds [`WorkbookChange::Conflicts`] if the conflict list
+    /// may have changed.
     pub(crate) fn update_conflicts(
         &mut self,
         written: Vec<SheetWrites>,
@@ -281,7 +285,8 @@ impl SheetDocument {
         // Values are listed in the number format of their cells.
         let mut has_changed = !self.tracker.lost.is_empty()
             && changes.iter().any(|it| matches!(it, WorkbookChange::Styles(..)));
-        // The records of a large edit arrive after its cells, and views must then refresh their `SeenToken`.
+        // For a large edit, the write records arrive after the cell values, and views must then refresh their
+        // `SeenToken`.
         has_changed |= changes.is_empty() && stale.values().any(|targets| !targets.is_empty());
         for (sheet, mut cells) in stale {
             cells.extend(self.affected_cells(&sheet, &cells));
@@ -328,7 +333,7 @@ impl SheetDocument {
         lost.collect()
     }
 
-    /// Returns true if none of the users who made a deletion had seen a record.
+    /// Returns true if none of the users who performed the deletion had seen the recorded write.
     fn was_deleted_unseen(&self, deletion: &WriteTarget, record: &RecordKey) -> bool {
         let WriteTarget::Cell(key) = &record.target else { return false };
         let (row, column) = key.split_at(key.find(':').unwrap_or(0));
@@ -346,7 +351,7 @@ impl SheetDocument {
         deletions.peek().is_some() && !deletions.any(|(_, value)| lists(value))
     }
 
-    /// Returns true if a new value in this cell would become a conflict with a deletion.
+    /// Returns true if writing to this cell would conflict with a recorded deletion.
     pub(crate) fn has_recorded_deletion(&self, sheet: &SheetId, cell: &WriteTarget) -> bool {
         self.enclosing_deletions(sheet, cell)
             .iter()
@@ -364,7 +369,8 @@ impl SheetDocument {
         row.into_iter().chain(column).collect()
     }
 
-    /// Returns a superset of the recorded cells that the deletions among `targets` can hide.
+    /// Returns the cells with write records that may be hidden by the deletions in `targets`. The result may
+    /// include unaffected cells.
     fn affected_cells(&self, id: &SheetId, targets: &[WriteTarget]) -> Vec<WriteTarget> {
         if targets.iter().any(|target| matches!(target, WriteTarget::Sheet | WriteTarget::Column(_))) {
             return self.records.targets_from(id, WriteTarget::Cell("".into())).cloned().collect();

@@ -35,9 +35,9 @@ pub enum Condition {
     Except(BTreeSet<String>),
     /// The displayed text contains this string, ignoring case.
     Contains(String),
-    /// A greater number, or a later date.
+    /// The number or date is greater than the given value.
     Greater(f64),
-    /// A smaller number, or an earlier date.
+    /// The number or date is less than the given value.
     Less(f64),
     /// A number between the two bounds.
     Between(f64, f64),
@@ -50,7 +50,7 @@ pub enum Condition {
 /// A filter: its header row, the columns of its table, and their conditions.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Filter {
-    /// The row above the filtered ones.
+    /// The header row, directly above the filtered rows.
     pub header: DimensionKey,
     /// First and last column.
     pub cols: (DimensionKey, DimensionKey),
@@ -63,7 +63,7 @@ pub struct Filter {
 pub struct PersonalFilter {
     /// The filter.
     pub filter: Filter,
-    /// The rows it hides, sorted.
+    /// The rows hidden by the filter, sorted.
     pub hidden: Arc<[DimensionKey]>,
 }
 

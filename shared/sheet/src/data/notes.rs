@@ -1,6 +1,6 @@
 //! Notes on cells. The root `notes` is a Y.Map of `"<sheet>!<rowId>:<colId>/<name>"` → text.
 //!
-//! Each user has a separate part of a cell's note, so concurrent writes lose nothing.
+//! Each user has a separate entry in a cell's note, so concurrent writes never overwrite each other.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ pub fn format_note(note: &Note) -> String {
     parts.collect::<Vec<_>>().join("\n")
 }
 
-/// Returns the key of one user's part. `cell` is the cell's key in the shared maps.
+/// Returns the key of one user's note entry. `cell` is the cell's key in the shared maps.
 pub(crate) fn shared_key(sheet: &str, cell: &str, author: &str) -> String {
     format!("{sheet}!{cell}/{author}")
 }

@@ -158,7 +158,7 @@ impl Sheet {
         &self.tables
     }
 
-    /// Returns the tag of the ranges that grow with a table.
+    /// Returns the tag that marks a range as expanding with the given table.
     pub(crate) fn table_tag(&self, table: &SheetTable) -> String {
         self.table_tags.get(&table.name).cloned().unwrap_or_else(|| self.new_table_tag(table.range))
     }

@@ -19,7 +19,7 @@ impl Workbook {
     pub fn without_totals(&self, sheet: &Sheet, list: CellRange) -> CellRange {
         let cells = |row| (list.first_col..=list.last_col).map(move |col| Position { row, col });
         let is_total = |row: usize| cells(row).any(|at| self.is_total(sheet, at, list));
-        // If data rows follow, it is only a subtotal.
+        // A total that is followed by more data rows is only a subtotal.
         let leads_to_end = |first_row: usize| {
             let totals = CellRange { first_row, last_row: list.last_row - 1, ..list };
             let formulas = cells(list.last_row).filter_map(|at| self.formula_at(sheet, at));
@@ -66,8 +66,9 @@ impl Workbook {
             && !self.is_filled_down(sheet, Position { row: at.row + 1, ..at })
     }
 
-    /// Returns the totals below a value whose ranges stop short of it and should include it. All cells in
-    /// between must be `new` or empty, since older ones were excluded on purpose.
+    /// Returns the totals below a new value whose ranges should be extended to include it. All cells between
+    /// the end of the range and the value must be empty or in `new`, since existing values there were
+    /// excluded deliberately.
     pub(crate) fn totals_to_extend(
         &self,
         sheet: &Sheet,
@@ -120,8 +121,8 @@ fn referenced_ranges(formula: &str) -> Vec<CellRange> {
     scan(formula).unwrap_or_default().iter().filter_map(range).collect()
 }
 
-/// Extends a formula's ranges down to the row after `ends`. Returns `None` unless all of them end in those
-/// rows, since their lengths may have to match, or if the formula already reads a new row.
+/// Extends a formula's ranges down to the row after `ends`. Returns `None` if the formula already references
+/// a new row, or if any range ends outside `ends`, since the ranges may need to stay the same length.
 fn extend_ranges(formula: &str, ends: Range<usize>) -> Option<String> {
     let longer = map_references(formula, |sheet, target| {
         let (range, mut target) = (CellRange::from(target), *target);

@@ -19,7 +19,7 @@ pub struct DataValidation {
     /// The list.
     #[serde(rename = "s")]
     pub source: ValidationSource,
-    /// Whether other input is rejected. Otherwise it only shows a warning.
+    /// Whether values that are not in the list are rejected. If false, they only trigger a warning.
     #[serde(rename = "x", default)]
     pub strict: bool,
     /// Sequence number. If a cell has several lists, the latest wins.

@@ -14,7 +14,7 @@ pub const PARTIAL: &str = msgid("Some changes were skipped to preserve someone e
 /// A change to the workbook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WorkbookChange {
-    /// Sheets were added, removed, renamed or moved. All data about any sheet may be outdated.
+    /// Sheets were added, removed, renamed or moved. Any cached sheet data may be stale.
     Sheets,
     /// Rows or columns of a sheet were added, removed, moved or restyled.
     Dimension(SheetId),

@@ -1,9 +1,9 @@
-//! Materializes implied rows or columns in the shared array so others can be inserted before them.
+//! Materializes implied rows or columns in the shared array so that new ones can be inserted before them.
 //!
-//! If each client added them itself, two concurrent clients would append two copies, and anything they
-//! inserted in between would end up after all of them. They therefore have a fixed author, like the first
-//! sheet. Row `r<n>` is edit `n` of a client id derived from the array, and has the same bytes everywhere.
-//! That client id is higher than all others, so its entries always sort last.
+//! If each client added the implied rows itself, two concurrent clients would append them twice, and any rows
+//! inserted in between would end up after all of them. Implied rows therefore have a fixed author, like the
+//! first sheet. Row `r<n>` is edit `n` of a client id derived from the array, and is encoded identically on
+//! every replica. That client id is higher than any other, so its entries always sort last.
 
 use std::ops::Range;
 
@@ -24,7 +24,8 @@ const STRING: u8 = 119;
 
 /// Returns the client id for an array's implied entries. `array` is the id of the edit that created it.
 pub(crate) fn client_id_for(array: Id) -> ClientId {
-    // Fibonacci hashing, twice, because the arrays of one client differ only in their clocks.
+    // Fibonacci hashing is applied twice, because the ids of arrays created by the same client differ only in
+    // their clocks.
     const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;
     let mixed = array.client.wrapping_mul(SPREAD).rotate_left(32) ^ u64::from(array.clock);
     FIRST_RESERVED_CLIENT + (mixed.wrapping_mul(SPREAD) >> 32)
@@ -39,7 +40,7 @@ pub(crate) fn updates(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<
 fn update(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<u8> {
     let client = client_id_for(array);
     let mut out = Vec::with_capacity(lines.len() * 10 + 40);
-    // One client with one block.
+    // The update contains a single block from a single client.
     write_number(&mut out, 1);
     write_number(&mut out, 1);
     write_number(&mut out, client);
@@ -52,7 +53,7 @@ fn update(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<u8> {
         }
         None => {
             out.push(VALUES);
-            // The parent is a type created by an edit.
+            // The parent is a nested type, identified by the id of the edit that created it.
             write_number(&mut out, 0);
             write_number(&mut out, array.client);
             write_number(&mut out, u64::from(array.clock));

@@ -14,11 +14,11 @@ use rustidocs_document::DocumentKind;
 use rustidocs_document::guard::{ApplyOutcome, Document, EnginePanic};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::undo::Direction;
-use rustidocs_document::update::BadUpdate;
+use rustidocs_document::update::UpdateValidationError;
 use shared::protocol::state_vector::ClientId;
 use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
-use super::conflict::{ConflictTracker, Records, SheetWrites, Tears, WriteKind};
+use super::conflict::{ConflictTracker, Records, SheetWrites, TornRanges, WriteKind};
 use super::entry::InputContext;
 use super::workbook::Workbook;
 use super::{NAMES, NOTES, SHEETS, VALIDATIONS};
@@ -39,7 +39,7 @@ pub struct SheetDocument {
     pub(super) records: Records,
     pub(super) tracker: ConflictTracker,
     touched: ChangeSink,
-    pub(super) tears: Tears,
+    pub(super) tears: TornRanges,
     pub(super) undo_stacks: Arc<Mutex<UndoStacks>>,
 }
 
@@ -48,8 +48,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate::Engine`] if the merge engine fails to set up the first sheet.
-    pub fn new(client: ClientId) -> Result<SheetDocument, BadUpdate> {
+    /// [`UpdateValidationError::Engine`] if the merge engine fails to set up the first sheet.
+    pub fn new(client: ClientId) -> Result<SheetDocument, UpdateValidationError> {
         SheetDocument::from_document(Document::new(DocumentKind::Sheet, client))
     }
 
@@ -57,24 +57,24 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
-    /// snapshot is incomplete or the merge engine fails.
-    pub fn load(client: ClientId, snapshot: &[u8]) -> Result<SheetDocument, BadUpdate> {
+    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. It is
+    /// [`UpdateValidationError::Engine`] if the snapshot is incomplete or the merge engine fails.
+    pub fn load(client: ClientId, snapshot: &[u8]) -> Result<SheetDocument, UpdateValidationError> {
         SheetDocument::from_document(Document::load(DocumentKind::Sheet, client, snapshot)?)
     }
 
-    /// Wraps a document of kind sheet. If the first sheet is missing, the [`genesis`] update adds it. That
-    /// update need not be published, because every replica produces the same bytes.
+    /// Wraps a spreadsheet document. If the first sheet is missing, the [`genesis`] update adds it. That
+    /// update does not need to be published, because every replica produces the same bytes.
     ///
     /// # Errors
     ///
-    /// [`BadUpdate`] if the first sheet cannot be added. It is [`BadUpdate::Engine`] if the document is
-    /// broken or a transaction on it is still open.
-    pub fn from_document(mut document: Document) -> Result<SheetDocument, BadUpdate> {
+    /// [`UpdateValidationError`] if the first sheet cannot be added. It is [`UpdateValidationError::Engine`]
+    /// if the document is broken or a transaction on it is still open.
+    pub fn from_document(mut document: Document) -> Result<SheetDocument, UpdateValidationError> {
         document.apply(&genesis())?;
-        let broken = |EnginePanic| BadUpdate::Engine;
+        let broken = |EnginePanic| UpdateValidationError::Engine;
         let (sheets, others, records) = {
-            let mut txn = document.doc().try_transact_mut().map_err(|_| BadUpdate::Engine)?;
+            let mut txn = document.doc().try_transact_mut().map_err(|_| UpdateValidationError::Engine)?;
             let others = [NAMES, NOTES, VALIDATIONS].map(|name| txn.get_or_insert_map(name));
             (txn.get_or_insert_map(SHEETS), others, Records::observe(&mut txn))
         };
@@ -93,7 +93,7 @@ impl SheetDocument {
             others,
             workbook,
             touched,
-            tears: Tears::default(),
+            tears: TornRanges::default(),
             undo_stacks,
             records,
             tracker: ConflictTracker::default(),
@@ -125,7 +125,7 @@ impl SheetDocument {
     pub fn apply(
         &mut self,
         updates: &[&[u8]],
-    ) -> (Vec<WorkbookChange>, Vec<Result<ApplyOutcome, BadUpdate>>) {
+    ) -> (Vec<WorkbookChange>, Vec<Result<ApplyOutcome, UpdateValidationError>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
             return (Vec::new(), results);
@@ -134,7 +134,7 @@ impl SheetDocument {
     }
 
     /// Attributes subsequent edits, undos and redos to this author. The desktop app has one author; the
-    /// service has one per browser user.
+    /// service has one per web app user.
     pub fn set_author(&mut self, author: AuthorId) {
         let mut undo_stacks = self.undo_stacks.lock();
         undo_stacks.end_step();

@@ -49,8 +49,8 @@ struct DirtySheet {
 enum OrderChange {
     #[default]
     None,
-    /// These ids were inserted before this entry. Appending a row takes this path, so its cost must not grow
-    /// with sheet size.
+    /// These ids were inserted before the given entry. Appending a row uses this variant, so handling it must
+    /// not get slower as the sheet grows.
     Inserted(usize, Vec<Arc<str>>),
     Other,
 }
@@ -154,7 +154,7 @@ impl DirtyState {
             changes.push(WorkbookChange::Names);
         }
         if self.notes || self.sheets {
-            // A new sheet's notes may have arrived before it.
+            // The notes for a new sheet may have arrived before the sheet itself.
             notes::read(txn, notes, workbook);
         }
         if self.validations {
@@ -186,7 +186,7 @@ impl DirtyState {
             };
             let before = headings(workbook);
             workbook.refresh_tables();
-            // Formulas display table headers as names.
+            // Formulas use table headers as column names.
             if headings(workbook) != before && !changes.iter().any(WorkbookChange::moves_cells) {
                 changes.push(WorkbookChange::Names);
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rustidocs_document::guard::{Document, EnginePanic};
 use rustidocs_document::update::entries::{self, FirstEntry as MapEntry};
 use rustidocs_document::update::parser::Id;
-use rustidocs_document::{BadUpdate, DocumentKind, READ_ONLY_CLIENT};
+use rustidocs_document::{DocumentKind, READ_ONLY_CLIENT, UpdateValidationError};
 use shared::limits::{
     CELL_TEXT_BYTES_MAX, FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_NAME_CHARS_MAX, SHEETS_MAX,
 };
@@ -62,10 +62,10 @@ impl Workbook {
     /// # Errors
     ///
     /// Fails if the bytes are not a valid document.
-    pub fn from_state(state: &[u8]) -> Result<Workbook, BadUpdate> {
+    pub fn from_state(state: &[u8]) -> Result<Workbook, UpdateValidationError> {
         let (rest, entries) = entries::split(state, &CELL_MAPS)?;
         let document = Document::load(DocumentKind::Sheet, READ_ONLY_CLIENT, &rest)?;
-        let mut workbook = Workbook::read(&document).map_err(|_| BadUpdate::Engine)?;
+        let mut workbook = Workbook::read(&document).map_err(|_| UpdateValidationError::Engine)?;
         let maps = document.read(|txn| {
             let (sheets, mut maps) = (txn.get_map(crate::SHEETS), HashMap::new());
             for (at, sheet) in workbook.sheets().iter().enumerate() {
@@ -74,7 +74,7 @@ impl Workbook {
             }
             maps
         });
-        let maps = maps.map_err(|_| BadUpdate::Engine)?;
+        let maps = maps.map_err(|_| UpdateValidationError::Engine)?;
         for MapEntry { map, key, value } in entries {
             if let Some((at, part)) = maps.get(&map) {
                 load_entry(&mut workbook.sheets_mut()[*at], part, key, value);
@@ -168,8 +168,8 @@ pub(crate) fn read_dimension<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Shee
     intern_filter_columns(sheet);
 }
 
-/// Assigns keys to filter columns. Only columns in the order are sure to have one, and undo may have removed
-/// them from it.
+/// Assigns keys to filter columns. A column is only guaranteed to have a key if it is in the column order,
+/// and an undo may have removed it from there.
 fn intern_filter_columns(sheet: &mut Sheet) {
     for (_, ends) in sheet.rows.filters() {
         for id in ends.splitn(2, ',') {

@@ -1,8 +1,9 @@
 //! Per-author undo and redo stacks for a replica (`docs/decisions/undo-in-sheets.md`).
 //!
-//! A sheet consists almost entirely of shared map entries. A step holds the old values of the entries it
-//! wrote. Each such entry has a version, which a remote write removes. Undo restores an old value only if the
-//! entry still has the version that the step gave it. A sheet's row or column order counts as one entry.
+//! A sheet consists almost entirely of shared map entries. An undo step stores the old values of the entries
+//! it wrote. Each of these entries has a version, which is cleared by a remote write. Undo restores an old
+//! value only if the entry still has the version that the step assigned. A sheet's row or column order counts
+//! as one entry.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
@@ -44,14 +45,14 @@ pub(crate) struct UndoStacks {
     versions: BTreeMap<MapPath, HashMap<Arc<str>, Version, RandomState>>,
     /// The step being recorded.
     open: UndoEntry,
-    /// The version that step assigns. The preceding one represents remote writes.
+    /// The version assigned by the step being recorded. The preceding version represents remote writes.
     version: Version,
 }
 
 #[derive(Default)]
 struct Stack {
     steps: VecDeque<UndoEntry>,
-    /// Total length of the steps.
+    /// Total number of entries across all steps.
     entries: usize,
 }
 
@@ -64,7 +65,7 @@ pub(crate) struct UndoEntry {
     /// True if the action moved cells, rows or columns. A partial undo would lose or scramble content.
     pub(crate) moves: bool,
     pub(crate) reordering: Option<Reordering>,
-    /// The sorted sheet, and the sorted slots if there are cells beside them.
+    /// The sheet that was sorted, plus the affected slots if there are cells next to the sorted range.
     pub(crate) sort: Option<(SheetId, Vec<DimensionKey>)>,
 }
 
@@ -75,7 +76,7 @@ pub(crate) struct UndoWrite {
     pub(crate) value: Option<Any>,
     /// The entry's expected version.
     from: Version,
-    /// Its version afterward.
+    /// The entry's version after the write.
     to: Version,
 }
 
@@ -105,7 +106,7 @@ impl UndoStacks {
         undo_stacks
     }
 
-    /// Ends the open step, so that the next edit starts a new one.
+    /// Ends the current undo step, so that the next edit starts a new one.
     pub(crate) fn end_step(&mut self) {
         let step = std::mem::take(&mut self.open);
         if !step.is_empty() {
@@ -115,7 +116,7 @@ impl UndoStacks {
         self.version = self.version.wrapping_add(2);
     }
 
-    /// Returns true if an author has a step in this direction.
+    /// Returns true if the author has a step to undo or redo, depending on the direction.
     pub(crate) fn has_step(&self, author: AuthorId, direction: Direction) -> bool {
         if author == self.author && !self.open.is_empty() {
             return direction == Direction::Undo;
@@ -123,7 +124,7 @@ impl UndoStacks {
         self.stacks.get(&(author, direction)).is_some_and(|stack| !stack.steps.is_empty())
     }
 
-    /// Discards an author's steps.
+    /// Discards an author's undo and redo history.
     pub(crate) fn remove_author(&mut self, author: AuthorId) {
         self.end_step();
         self.stacks.retain(|(other, _), _| *other != author);
@@ -132,32 +133,34 @@ impl UndoStacks {
         }
     }
 
-    /// Records that the open step added rows, columns or a sheet. `keys` are their deletion flags.
+    /// Records that the current undo step added rows, columns or a sheet. `keys` are the keys of their
+    /// deletion flags.
     pub(crate) fn record_addition(&mut self, path: MapPath, keys: impl Iterator<Item = Arc<str>>) {
         self.open.adds = true;
         self.record(path, keys.map(|key| (key, Some(Any::Bool(true)))));
     }
 
-    /// Records that the open step moved cells.
+    /// Records that the current undo step moved cells.
     pub(crate) fn record_move(&mut self) {
         self.open.moves = true;
     }
 
-    /// Records that the open step reordered rows or columns.
+    /// Records that the current undo step reordered rows or columns.
     pub(crate) fn record_reordering(&mut self, reordering: Reordering) {
         self.record_move();
         self.record(order_path(&reordering.sheet, reordering.axis), [("".into(), None)].into_iter());
         self.open.reordering = Some(reordering);
     }
 
-    /// Records that the open step sorted rows.
+    /// Records that the current undo step sorted rows.
     pub(crate) fn record_sort(&mut self, sheet: &str, slots: Vec<DimensionKey>) {
         self.record_move();
         self.record(order_path(sheet, Axis::Row), [("".into(), None)].into_iter());
         self.open.sort = Some((sheet.into(), slots));
     }
 
-    /// Splits the open step in two and ends it. Writes whose keys match the predicate go in the later step.
+    /// Splits the current undo step in two and ends it. Writes whose keys match the predicate go into the
+    /// second step.
     pub(crate) fn split_step(&mut self, is_later: impl Fn(&str) -> bool) {
         let mut later = UndoEntry::default();
         for (path, writes) in &mut self.open.writes {
@@ -168,8 +171,8 @@ impl UndoStacks {
         self.end_step();
     }
 
-    /// Pops the current author's next step, omitting entries that others have since overwritten. The flag is
-    /// true if none were omitted.
+    /// Pops the current author's next step, omitting entries that other users have since overwritten. The
+    /// returned flag is true if no entries were omitted.
     pub(crate) fn pop(&mut self, direction: Direction) -> Option<(UndoEntry, bool)> {
         self.end_step();
         let stack = self.stacks.get_mut(&(self.author, direction))?;
@@ -179,14 +182,15 @@ impl UndoStacks {
         for (path, writes) in &mut step.writes {
             let versions = self.versions.get(path);
             writes.retain(|write| versions.and_then(|of| of.get(&write.key)) == Some(&write.from));
-            // They were collected in hash map order.
+            // Sort the writes, since they were collected in hash map order.
             writes.sort_unstable_by(|one, other| one.key.cmp(&other.key));
         }
         let is_whole = step.len() == len;
         Some((step, is_whole))
     }
 
-    /// Records an applied step. It now holds the replaced values, making it the inverse.
+    /// Records a step that has just been applied. The step now holds the values it replaced, so applying it
+    /// again reverses the change.
     pub(crate) fn push_inverse(&mut self, direction: Direction, mut step: UndoEntry) {
         for (path, writes) in &mut step.writes {
             let versions = self.versions.entry(path.clone()).or_default();
@@ -228,7 +232,7 @@ impl UndoStacks {
         let changes = event.keys(txn);
         if is_local {
             let old = changes.iter().filter_map(|(key, change)| match change {
-                // A new sheet stays in its map: see `added`.
+                // Undo does not remove a new sheet from the map; see `record_addition`.
                 EntryChange::Inserted(Out::YMap(_)) => None,
                 EntryChange::Updated(Out::Any(old), _) | EntryChange::Removed(Out::Any(old)) => {
                     Some((key.clone(), Some(old.clone())))

@@ -31,8 +31,8 @@ pub(super) struct ReanchoredFormulas {
 }
 
 impl SheetDocument {
-    /// Splits the last edit's extension of totals into its own undo step, so the user can reject it and keep
-    /// the entered value.
+    /// Moves the automatic extension of totals out of the last edit and into a separate undo step, so the
+    /// user can undo it and still keep the entered value.
     pub fn split_totals_undo_step(&mut self) {
         let is_total = |key: &str| key.ends_with(MARK) && anchor::tags(key).any(|tag| tag.starts_with(TOTAL));
         self.undo_stacks.lock().split_step(is_total);
@@ -85,11 +85,12 @@ impl SheetDocument {
         })?)
     }
 
-    /// Returns a table's tag. Before the table first grows, this tags the ranges that predate it.
+    /// Returns a table's growth tag. The first time the table grows, this also tags the ranges that were
+    /// written before the table existed.
     pub(super) fn prepare_growth(&mut self, edit: &mut SheetEdit, name: &str) -> Result<String, EditError> {
         let (here, table) = self.workbook.table(name).ok_or(EditError::Table)?;
         let tag = here.table_tag(table);
-        // The table may also have grown to the end of a longer chart.
+        // The table may also have grown to match a chart whose data range used to be longer.
         let is_untagged = |chart: &Chart| {
             chart.range(here).is_some_and(|range| here.growth_tag(range).as_ref() == Some(&tag))
                 && anchor::tags(&here.rows.id(chart.data.1.row)).all(|own| own != tag)
@@ -173,7 +174,7 @@ impl SheetDocument {
         self.write_growth_mark(edit, sheet, &tag, row, true)
     }
 
-    /// Moves the bottom or the top of all ranges with a tag to a row.
+    /// Moves the bottom or top edge of every range with the given tag to the given row.
     pub(super) fn write_growth_mark(
         &mut self,
         edit: &mut SheetEdit,
@@ -185,7 +186,8 @@ impl SheetDocument {
         let rows = &self.sheet(sheet)?.rows;
         let slot = rows.slot_at(row).ok_or(EditError::Beyond)?;
         let line = |slot| rows.arrangement().rows.row(slot);
-        // A mark on a deleted row further up still includes rows that others insert below it concurrently.
+        // A growth mark on a deleted row further up still extends the range to rows that other users
+        // concurrently insert below that row.
         let tops = rows.marks(tag).filter(|mark| !mark.1 && rows.position(line(mark.0)).is_none());
         let top = tops
             .fold(slot, |top, mark| if rows.comes_before(line(mark.0), line(top)) { mark.0 } else { top });
@@ -195,8 +197,9 @@ impl SheetDocument {
         self.write_attributes(edit, sheet, Axis::Row, writes)
     }
 
-    /// Returns marks for tables whose first or last row is being deleted. A range written later then still
-    /// includes a row that another user concurrently inserts next to it.
+    /// Returns growth marks for tables whose first or last row is being deleted. The marks ensure that a
+    /// range written later still includes any row that another user concurrently inserts next to the deleted
+    /// one.
     pub(super) fn edge_marks(
         &mut self,
         edit: &mut SheetEdit,
@@ -211,7 +214,8 @@ impl SheetDocument {
                 if self.sheet(sheet)?.rows.at(row).is_some_and(|line| deleted.contains(&line)) {
                     let (tag, rows) = (self.prepare_growth(edit, &table.name)?, &self.sheet(sheet)?.rows);
                     let slot = rows.slot_at(row).filter(|slot| rows.marks(&tag).all(|mark| mark.0 != *slot));
-                    // One mark beyond the edge is enough, so deleting row after row adds no more.
+                    // One growth mark beyond the edge is enough, so repeated row deletions do not accumulate
+                    // marks.
                     let is_beyond = |mark: (DimensionKey, bool)| {
                         mark.1 == is_bottom && rows.position(rows.arrangement().rows.row(mark.0)).is_none()
                     };
@@ -246,7 +250,7 @@ impl Workbook {
         if self.sheets().iter().all(|sheet| sheet.tables.is_empty()) {
             return None;
         }
-        // The heights of the ranges that cover table columns, and of the others.
+        // Collect the heights separately for ranges that cover a table column and ranges that do not.
         let (mut inside, mut outside) = (Vec::new(), Vec::new());
         let new = replace_references(stored, |reference| {
             reference.last?;

@@ -1,6 +1,6 @@
 //! Objects attached to cells: conditional formats, charts, drop-down lists, and row and column groups. Their
-//! ranges are stored as the ids of their first and last row or column. A move can put those anywhere, so the
-//! ranges need new endpoints.
+//! ranges are stored as the ids of their first and last row or column. Those rows or columns can be moved
+//! anywhere, so the ranges need new endpoints after a move.
 
 use std::sync::Arc;
 
@@ -188,7 +188,7 @@ impl SheetDocument {
                     put.push((lines.group_key((first, last)), Some(Any::Bool(collapsed))));
                 }
             }
-            // A group may take over another's old endpoints.
+            // A group's new endpoints may be the old endpoints of another group.
             gone.extend(put);
             self.write_attributes(edit, sheet, axis, gone)?;
         }

@@ -82,7 +82,7 @@ impl SheetDocument {
         }
         check_length(contents.iter().map(|(_, typed)| typed), 1)?;
         let mut edit = self.begin();
-        // Only the content can be rejected, so write it first.
+        // Write the content first, because it is the only part that can be rejected.
         self.write_entries(&mut edit, sheet, contents)?;
         self.replace_cell_styles(&mut edit, sheet, looks)?;
         Ok(edit)

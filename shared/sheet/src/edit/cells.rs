@@ -43,7 +43,7 @@ impl SheetDocument {
     }
 
     /// Enters user input into a cell whose row or column another user has deleted, creating a conflict.
-    /// Returns `None` if the cell exists, or if no conflict would show the input.
+    /// Returns `None` if the cell exists, or if the input would not be reported as a conflict.
     ///
     /// # Errors
     ///
@@ -109,8 +109,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// Fails if the rows are too many or out of bounds, or if a value is rejected. The caller validates
-    /// values first.
+    /// Fails if there are too many rows, the rows are out of bounds, or a value is rejected. The caller
+    /// validates values first.
     pub fn add_rows(
         &mut self,
         sheet: &str,
@@ -143,7 +143,7 @@ impl SheetDocument {
         {
             return Err(EditError::TooLarge);
         }
-        // An API value must not depend on the other values in the request.
+        // A value sent through the API must be parsed independently of the other values in the request.
         let parsed = self.parse_inputs(sheet, typed, |texts, context| {
             texts.iter().map(|text| CellInput::parse(text, context)).collect()
         })?;
@@ -243,7 +243,7 @@ impl SheetDocument {
         typed.extend(exact);
         self.write_entries(edit, sheet, typed)?;
         self.write_styles(edit, sheet, styles)?;
-        // Parse formulas only now, because the cells they reference may be part of the same edit.
+        // Formula parsing is deferred until here, because the referenced cells may be part of the same edit.
         let here = self.sheet(sheet)?;
         let looks = bare.iter().map(|(key, text)| (*key, inherited_format(text, &self.workbook, here)));
         let styles = looks.filter_map(|(key, format)| with_number_format(here, key, format)).collect();
@@ -261,7 +261,7 @@ impl SheetDocument {
         let mut cells = Vec::with_capacity(contents.len());
         let (here, mut filled, mut originals) = (self.sheet(sheet)?, Vec::new(), Vec::new());
         let formulas = PendingFormulas::new(&self.workbook, here, &contents);
-        // The formula that the others were copied from needs relative anchors too.
+        // The source formula of the copies needs relative anchors too.
         let original = |at: Position| {
             let key = here.key_at(at.row, at.col).filter(|_| !formulas.is_written(at))?;
             let old = here.cell(key).filter(|cell| !has_relative_anchors(cell))?;
@@ -318,7 +318,7 @@ impl SheetDocument {
         let totals = filled.flat_map(|entry| {
             self.workbook.totals_to_extend(here, *entry, new).into_iter().map(|total| (total, entry.row))
         });
-        // The entries are in ascending order, so the lowest one above each total remains.
+        // The entries are in ascending order, so the map keeps the closest entry above each total.
         let totals: BTreeMap<Position, usize> = totals.filter(|(at, _)| !replaced.contains(at)).collect();
         totals.into_iter().try_for_each(|(total, row)| self.extend_total(edit, sheet, total, row))
     }
@@ -432,7 +432,7 @@ fn reconcile_format(old: Option<&str>, number: f64, written: Option<String>) -> 
     let Some(written) = written else {
         return match format.number_kind() {
             NumberKind::DateTime | NumberKind::Percent | NumberKind::Fraction => (number, None),
-            // The format for 1,200 is extended for 1234.56.
+            // Add decimal places when 1234.56 is typed into a cell formatted like 1,200.
             _ if number.fract() != 0.0 && code.contains("#,##0") && !code.contains('.') => {
                 (number, Some(code.replace("#,##0", "#,##0.00")))
             }

@@ -11,7 +11,7 @@ use crate::chart::{self, ChartAction, ChartChange, ChartKind, ChartSeries, USUAL
 use crate::document::read;
 use crate::{Sheet, SheetDocument, SheetEdit, formula};
 
-/// Rows between two charts of the same table.
+/// Vertical spacing between two charts of the same table, in rows.
 const ROWS_BETWEEN: usize = 14;
 
 /// Property names and their new values.
@@ -28,7 +28,7 @@ impl SheetDocument {
         match action {
             ChartAction::Insert(range) => {
                 let mut chart = new_chart(here, *range);
-                // A user who selects rows explicitly wants all of them.
+                // If the user selected the rows explicitly, include all of them.
                 if range.cells() == 1 || range.rows() == here.rows().len() {
                     chart.data = chart.data.map(|list| self.workbook.without_totals(here, list));
                 }

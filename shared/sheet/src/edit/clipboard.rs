@@ -1,5 +1,5 @@
-//! Copy and paste. Within a document, formulas and styles are copied. From other apps, table contents are
-//! pasted.
+//! Copy and paste. Pasting within a document preserves formulas and styles. Pasting from another app inserts
+//! the table contents.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ pub struct Clipboard {
     cols: usize,
     /// Content and style of each cell, row by row. Formulas are in display form.
     cells: Vec<(CellInput, Option<Style>)>,
-    /// Merged ranges within the copy. Empty if a filter hides rows.
+    /// Merged ranges within the copied cells. Empty if a filter hides rows.
     merges: Vec<CellRange>,
     sheet: SheetId,
     /// Sources of the formulas, by their index in `cells`.
@@ -55,7 +55,7 @@ impl Clipboard {
         self.cut.as_ref()?.range(sheet)
     }
 
-    /// Returns the cells that one copy covers when pasted into a range.
+    /// Returns the cells covered by pasting the clipboard contents once into a range.
     pub fn paste_range(&self, into: CellRange) -> CellRange {
         let (last_row, last_col) =
             (into.first_row + self.rows.len().max(1) - 1, into.first_col + self.cols - 1);
@@ -96,7 +96,7 @@ impl PasteTarget {
         Position { row, ..at }
     }
 
-    /// Maps a merged range. `None` if other rows would split it.
+    /// Maps a merged range to its destination. Returns `None` if the destination rows are not contiguous.
     fn range(&self, range: CellRange) -> Option<CellRange> {
         let [first_row, last_row] =
             [range.first_row, range.last_row].map(|row| self.at(Position { row, col: 0 }).row);
@@ -219,7 +219,7 @@ impl SheetDocument {
             }
         }
         let mut edit = self.begin();
-        // Only the content can be rejected, so write it first.
+        // Write the content first, because it is the only part that can be rejected.
         self.write_entries(&mut edit, sheet, typed)?;
         self.replace_cell_styles(&mut edit, sheet, styles)?;
         self.write_merges(&mut edit, sheet, &merges)?;
@@ -342,7 +342,7 @@ impl SheetDocument {
 
 /// Trims trailing empty rows and columns from a range that reaches the end of the sheet.
 pub(super) fn trim_to_content(sheet: &Sheet, range: CellRange) -> CellRange {
-    // Merges spanning entire rows or columns would make every copy too large.
+    // Merges that span entire rows or columns would always make the copied range too large.
     let merges = merges_in(sheet, range)
         .into_iter()
         .filter(|merged| merged.rows() < SHEET_ROWS_MAX && merged.cols() < SHEET_COLS_MAX);

@@ -60,8 +60,8 @@ impl CutRange {
         }
     }
 
-    /// Returns the cells to move now. Entire rows and columns cover all content in both source and
-    /// destination.
+    /// Returns the range of cells to move. For entire rows or columns, the range covers all content in both
+    /// the source and the destination.
     fn expand_to_content(&self, from: &Sheet, into: &Sheet) -> CutRange {
         let (used, replaced) = (from.used_extent(), into.used_extent());
         let last = |one: usize, other: usize| one.max(other).max(1) - 1;
@@ -87,8 +87,8 @@ impl CutRange {
         (self.sheet == *sheet.id()).then(|| CellRange::between(first, last))
     }
 
-    /// Returns the merges within the cut, and their ranges once its first cell is at `to`. Empty if rows or
-    /// columns have since been inserted or deleted inside it.
+    /// Returns the merges within the cut range, and their new ranges when it is pasted at `to`. Empty if rows
+    /// or columns have since been inserted or deleted inside the cut range.
     fn merges(&self, sheet: &Sheet, to: Position) -> (Vec<CellRange>, Vec<CellRange>) {
         let is_whole = |range: &CellRange| (range.rows(), range.cols()) == (self.rows.len(), self.cols.len());
         let Some(range) = self.range(sheet).filter(is_whole) else { return Default::default() };

@@ -63,7 +63,7 @@ impl SheetDocument {
     ) -> Result<(), EditError> {
         let before = self.sheet(sheet)?.dimension(axis).arrangement().rows.slot(before);
         self.materialize(edit, sheet, axis, before)?;
-        // Each id consumes one of this client's clock values, which makes it unique.
+        // Each id is unique because it consumes one of this client's clock values.
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = |n| format!("{}-{}", base36(client), base36(u64::from(clock) + n as u64));
         let lines = self.sheet(sheet)?.dimension(axis);
@@ -264,8 +264,8 @@ impl SheetDocument {
         names.chain(cells.map(|(formula, of)| end(formula, of))).max().unwrap_or(0)
     }
 
-    /// Materializes a row or column, and all implied ones before it, in the shared array so others can be
-    /// inserted before it.
+    /// Materializes a row or column, and all implied ones before it, in the shared array so that new rows or
+    /// columns can be inserted before it.
     pub(super) fn materialize(
         &mut self,
         edit: &mut SheetEdit,
@@ -353,8 +353,8 @@ pub(super) fn insert_ids_before(
     before: &str,
     ids: Vec<String>,
 ) {
-    // Remove every entry for these ids, including duplicates. Otherwise the first leftover would determine
-    // the position.
+    // Remove every entry for these ids, including duplicates. Otherwise the first remaining duplicate would
+    // determine the position.
     let entries = matching_entries(txn, order, &ids);
     remove_entries(txn, order, &entries);
     let entry = entry_index(txn, order, before).unwrap_or_else(|| order.len(txn));

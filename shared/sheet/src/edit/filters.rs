@@ -10,11 +10,12 @@ use crate::data::filter::{Filter, PersonalFilters};
 use crate::grid::dimension::{Dimension, DimensionKey};
 use crate::{SheetDocument, SheetEdit};
 
-/// Row or column attribute updates. `None` removes one.
+/// Row or column attribute updates. `None` removes the attribute.
 type AttributeUpdates = Vec<(String, Option<Any>)>;
 
 impl SheetDocument {
-    /// Sets the personal filters of the next user to act. They are not part of the document.
+    /// Sets the personal filters of the user who performs the next action. Personal filters are not part of
+    /// the document.
     pub fn set_personal_filters(&mut self, own: &PersonalFilters) {
         self.workbook.set_personal_filters(own);
     }
@@ -23,8 +24,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if a condition is too long, or the hidden rows are too many or too scattered.
-    /// Also fails if the sheet does not exist or the document is broken.
+    /// [`EditError::TooLarge`] if a condition is too long, or if there are too many hidden rows or they are
+    /// too scattered. Also fails if the sheet does not exist or the document is broken.
     pub fn set_shared_filter(
         &mut self,
         sheet: &str,
@@ -35,7 +36,7 @@ impl SheetDocument {
         let (rows, cols) = (here.rows(), here.cols());
         let mut places: Vec<usize> = hidden.iter().filter_map(|row| rows.position(*row)).collect();
         places.sort_unstable();
-        // Browsers receive a limited number of hidden row runs.
+        // Only a limited number of hidden row ranges can be sent to web clients.
         let runs = places.chunk_by(|one, other| one + 1 == *other).count();
         if hidden.len() > SHEET_LINES_AT_ONCE_MAX || runs > SHEET_SIZE_RUNS_MAX {
             return Err(EditError::TooLarge);
@@ -67,7 +68,7 @@ impl SheetDocument {
 /// Returns the updates that replace all filter definitions in this dimension.
 fn filter_updates(lines: &Dimension, new: Vec<(DimensionKey, String)>) -> AttributeUpdates {
     let key = |line: DimensionKey| format!("{}/f", lines.id(line));
-    // A misbehaving client may have stored thousands of them.
+    // A misbehaving client may have stored thousands of filter definitions.
     let (new, known): (BTreeMap<DimensionKey, String>, BTreeMap<DimensionKey, &str>) =
         (new.into_iter().collect(), lines.filters().collect());
     let gone = known.keys().filter(|line| !new.contains_key(*line));

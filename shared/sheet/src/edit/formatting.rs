@@ -14,7 +14,7 @@ use crate::document::read;
 use crate::style::{Align, Border, Borders, Style, USUAL_SIZE, VerticalAlign};
 use crate::{Cell, CellInput, DimensionKey, SheetDocument, SheetEdit, key};
 
-/// A cell style change. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
+/// A cell style change. Web clients send it as JSON, such as `{"fill":"#fbd5d5"}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StyleChange {
@@ -52,7 +52,7 @@ pub enum BorderSides {
     All,
     /// The outline of the range.
     Outer,
-    /// All sides inside the range.
+    /// All interior edges of the range.
     Inner,
     /// Above the first row.
     Top,
@@ -148,7 +148,7 @@ impl SheetDocument {
         // A border at the end of the sheet would mark the last row as used.
         let (ends_down, ends_right) = (last_row + 1 == Axis::Row.count(), last_col + 1 == Axis::Col.count());
         if matches!(sides, BorderSides::All | BorderSides::Inner) {
-            // Adjacent cells share a border, so only one of them gets it here.
+            // Adjacent cells share a border, so it is set on only one of them.
             if first_row < last_row {
                 let above = if ends_down { last_row } else { last_row - 1 };
                 put(CellRange { last_row: above, ..range }, BOTTOM, line)?;
@@ -184,7 +184,7 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Grows rows to fit large fonts and multiline text. Rows never shrink.
+    /// Increases row heights to fit large fonts and multiline text. Heights are never reduced.
     pub(super) fn autofit_rows(
         &mut self,
         edit: &mut SheetEdit,

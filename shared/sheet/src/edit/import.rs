@@ -58,8 +58,8 @@ pub struct SkippedItems {
 }
 
 impl SheetDocument {
-    /// Builds the updates for a new document, keeping each small so none blocks for long. `annotate` can read
-    /// the entire workbook and add notes to it.
+    /// Builds the updates for a new document. Each update is kept small so that applying it does not block
+    /// for long. `annotate` can read the entire workbook and add notes to it.
     ///
     /// Cells bypass the merge engine and are encoded directly, after all other edits, so this consumes the
     /// document.
@@ -268,7 +268,7 @@ impl SheetDocument {
     }
 
     fn import_validation(&mut self, sheet: &str, list: &ImportedValidation) -> Result<SheetEdit, EditError> {
-        // `set_validation` would scan all existing lists first.
+        // Avoid `set_validation`, which would scan all existing drop-down lists first.
         if self.workbook.validations.len() >= VALIDATIONS_MAX {
             return Err(EditError::TooLarge);
         }
@@ -498,7 +498,7 @@ impl SheetDocument {
     }
 }
 
-/// Appends a part to an edit. Returns 1 if the part was rejected, otherwise 0.
+/// Appends the result of one import step to an edit. Returns 1 if the step was rejected, otherwise 0.
 fn append_or_skip(edit: &mut SheetEdit, part: Result<SheetEdit, EditError>) -> Result<usize, EditError> {
     match part {
         Ok(part) => {

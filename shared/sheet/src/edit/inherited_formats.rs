@@ -1,5 +1,6 @@
-//! Number formats that formulas inherit from their inputs, as in other spreadsheets. Hours minus hours are
-//! hours, a date plus seven is a date, and a date minus a date is a number of days.
+//! Number formats that formulas inherit from their inputs, as in other spreadsheet apps. The difference
+//! between two times is shown in hours, a date plus seven as a date, and the difference between two dates as
+//! a number of days.
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -21,7 +22,7 @@ use crate::{CellKey, CellRange, Sheet, Workbook};
 const FIRST_REFERENCE: u32 = 0xE000;
 /// Maximum number of references examined.
 const REFERENCES_MAX: usize = 1000;
-/// Maximum number of cells scanned for a range's first number.
+/// Maximum number of cells to scan when looking for the first number in a range.
 const CELLS_MAX: usize = 100;
 /// Maximum number of cells read across all references of a visible formula, which may be reread on every
 /// keystroke.
@@ -31,7 +32,7 @@ const DEPTH_MAX: usize = 20;
 
 /// Date format for functions such as `TODAY`. It is the same in every locale, so it must be unambiguous.
 const DATE: &str = "yyyy-mm-dd";
-/// Maximum number of changed cells for which inheriting formulas are looked up.
+/// Maximum number of changed cells for which to look up the formulas that inherit their format.
 const CHANGED_MAX: usize = 100;
 
 /// A format and its number kind. `None` means a plain number.
@@ -116,7 +117,7 @@ impl InheritedFormatCache {
     }
 }
 
-/// A clone recomputes them.
+/// A clone starts with an empty cache and recomputes the formats.
 impl Clone for InheritedFormatCache {
     fn clone(&self) -> InheritedFormatCache {
         InheritedFormatCache::default()
@@ -131,7 +132,7 @@ impl Sheet {
             return Some(Cow::Borrowed(own));
         }
         let is_formula = matches!(self.cell(key), Some(Cell::Formula(_)));
-        // In larger sheets, formulas keep the format they got when entered.
+        // In larger sheets, formulas keep the format they were assigned when they were entered.
         if !is_formula || self.cells.len() > SHEET_TAKEN_FORMATS_MAX {
             return None;
         }
@@ -160,7 +161,7 @@ impl Sheet {
             }
             !refers && !is_changed
         });
-        // If the direct dependents keep their formats, so do all other formulas.
+        // If the formats of the direct dependents are unchanged, no other formula's format can have changed.
         let is_same = before.into_iter().all(|(key, look)| {
             self.resolve_formats(key, &mut known);
             known.get(&key).is_some_and(|taken| taken.look == look)
@@ -171,7 +172,7 @@ impl Sheet {
         !is_same
     }
 
-    /// Resolves a formula's format, after those of the formulas it references.
+    /// Resolves a formula's format, first resolving the formats of the formulas it references.
     fn resolve_formats(&self, key: CellKey, known: &mut FormatsByCell) {
         let mut waiting = vec![key];
         // Formulas whose references are resolved or pending. This breaks cycles.
@@ -327,7 +328,8 @@ fn arguments(text: &str) -> Option<Vec<&str>> {
     None
 }
 
-/// Returns the format of a sum. Dates cannot be added, but hours can, even beyond 24.
+/// Returns the format of a sum. Dates cannot be added together, but times can, and the total may exceed 24
+/// hours.
 fn sum_format(look: InheritedFormat) -> InheritedFormat {
     match look {
         Some((NumberKind::DateTime, format)) => duration(&format, &format),

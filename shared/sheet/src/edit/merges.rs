@@ -12,8 +12,8 @@ use crate::document::read;
 use crate::{CellKey, Merges, Sheet, SheetDocument, SheetEdit, key};
 
 impl SheetDocument {
-    /// Merges a range into one cell. The first value is kept, and formulas follow it. The other cells are
-    /// cleared so they cannot invisibly affect a sum. See [`Sheet::lost_by_merging`].
+    /// Merges a range into one cell. The first value is kept, and references to it are updated. The other
+    /// cells are cleared so that hidden values cannot affect a sum. See [`Sheet::lost_by_merging`].
     ///
     /// # Errors
     ///
@@ -42,7 +42,7 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Stores merges, replacing any they overlap. Cell contents are unchanged.
+    /// Stores merged ranges, replacing any existing merges that overlap them. Cell contents are unchanged.
     pub(super) fn write_merges(
         &mut self,
         edit: &mut SheetEdit,
@@ -82,8 +82,8 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Unmerges cells that would hide new content, which could invisibly affect a sum. `filled` lists the
-    /// newly written cells.
+    /// Unmerges cells that would hide new content, since hidden values could silently affect a sum. `filled`
+    /// lists the newly written cells.
     pub(super) fn unmerge_covering(
         &mut self,
         edit: &mut SheetEdit,

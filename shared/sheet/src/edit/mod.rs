@@ -99,10 +99,10 @@ pub enum EditError {
     /// The formula cannot be stored.
     #[error(transparent)]
     Formula(#[from] FormulaError),
-    /// A condition lacks a value, or a comparison lacks a number.
+    /// A condition is missing its value, or a comparison is missing its number.
     #[error("invalid value for this condition")]
     Condition,
-    /// A range cannot become a table.
+    /// The range cannot be converted to a table.
     #[error("a table needs a header row and at least one data row, and cannot overlap another table")]
     Table,
     /// The document is corrupt.

@@ -9,8 +9,8 @@ use crate::formula::stored::with_sheet;
 use crate::{SheetDocument, SheetEdit, SheetTable, formula};
 
 impl SheetDocument {
-    /// Defines a name for a range, constant, formula or `LAMBDA`. The name means the same in every cell. An
-    /// empty formula removes it.
+    /// Defines a name for a range, constant, formula or `LAMBDA`. The name has the same meaning in every
+    /// cell. An empty formula deletes the name.
     ///
     /// # Errors
     ///
@@ -20,14 +20,14 @@ impl SheetDocument {
         self.define_name(&first, name, formula)
     }
 
-    /// Like [`name_formula`](Self::name_formula), but unqualified references use this sheet. A table given a
-    /// new range remains a table.
+    /// Like [`name_formula`](Self::name_formula), but unqualified references refer to this sheet. If the name
+    /// belongs to a table, it remains a table with the new range.
     ///
     /// # Errors
     ///
     /// [`EditError::Name`] if the name is not allowed, [`EditError::Formula`] if the formula is invalid,
-    /// [`EditError::TooLarge`] if there are too many names, [`EditError::Table`] if a table cannot have these
-    /// cells, [`EditError::Broken`] if the document is broken.
+    /// [`EditError::TooLarge`] if there are too many names, [`EditError::Table`] if the range is not valid
+    /// for a table, [`EditError::Broken`] if the document is broken.
     pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
         if formula.trim().is_empty() {
             return self.write_name(name, None);

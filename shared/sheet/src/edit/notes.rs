@@ -36,7 +36,7 @@ impl SheetDocument {
         let (mut edit, key) =
             (SheetEdit::default(), notes::shared_key(sheet, &shared_key(here, cell), &author));
         if before != text {
-            // Additional notes would not be shown.
+            // Notes beyond the limit would not be shown.
             if before.is_empty() && self.document.read(|txn| self.notes.len(txn))? as usize >= NOTES_MAX {
                 return Err(EditError::TooLarge);
             }
@@ -100,7 +100,8 @@ impl SheetDocument {
             None => ValidationSource::parse_items(source),
         };
         let is_none = source == ValidationSource::Words(Vec::new());
-        // Remove lists that the new one fully covers. Others still apply to their remaining cells.
+        // Remove drop-down lists that the new one fully covers. Partially covered lists still apply to their
+        // remaining cells.
         let known: Vec<(String, CellRange)> = self
             .workbook
             .validations

@@ -54,8 +54,8 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Collapses or expands the group that these rows or columns [select](crate::Dimension::group_at), if
-    /// any.
+    /// Collapses or expands the group that [corresponds to](crate::Dimension::group_at) these rows or
+    /// columns, if any.
     ///
     /// # Errors
     ///
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn group_includes_remote_insert_and_stays_put_on_sort() {
+    fn group_includes_remote_insert_and_is_unaffected_by_sort() {
         let mut people = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         let grouped = perform(&mut people[0], SheetAction::Group(rows(2, 3), true));
         people[1].type_into(FIRST_SHEET, Position { row: 8, col: 0 }, "x").unwrap();

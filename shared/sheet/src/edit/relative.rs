@@ -14,14 +14,14 @@ use crate::{Cell, CellKey, Sheet, SheetDocument, SheetEdit, Workbook, formula};
 /// The number of rows re-anchored on each side of an insertion.
 const RENEWED_ROWS: usize = 16;
 
-/// Returns true if a reference from this row changes when copied down and reaches beyond the formula's own
-/// row.
+/// Returns true if a reference in this row changes when copied down and refers to cells outside the formula's
+/// own row.
 pub(super) fn is_offset(target: &Reference, row: usize) -> bool {
     let ends = [target.first.row, target.last.unwrap_or(target.first).row].into_iter().flatten();
     ends.clone().any(|end| !end.absolute) && ends.clone().any(|end| end.absolute || end.position != row)
 }
 
-/// Returns true if such a reference depends on the order of the rows next to the formula.
+/// Returns true if a relative reference depends on the order of the rows adjacent to the formula.
 fn reads_neighbors(target: &Reference, row: usize) -> bool {
     let ends = [target.first.row, target.last.unwrap_or(target.first).row];
     let range = CellRange::from(target);
@@ -64,8 +64,8 @@ impl Sheet {
 }
 
 impl SheetDocument {
-    /// Pins the relative anchors around a row to the slots they currently read. After a concurrent sort they
-    /// only keep an offset, and would read an empty row inserted there.
+    /// Pins the relative anchors around a row to the slots they currently refer to. After a concurrent sort,
+    /// the anchors resolve by offset only, so they would otherwise point to an empty row inserted there.
     pub(super) fn refresh_relative_anchors(
         &mut self,
         edit: &mut SheetEdit,
@@ -88,7 +88,7 @@ impl SheetDocument {
             ))
         });
         let renewed = renewed.collect();
-        // Undoing the insertion must not depend on these cells, which any sort rewrites.
+        // Undoing the insertion must not depend on these cells, because every sort rewrites them.
         self.without_undo(|document| document.rewrite_formulas(edit, sheet, renewed))
     }
 }
@@ -113,7 +113,7 @@ impl<'a> PendingFormulas<'a> {
         self.written.contains_key(&at)
     }
 
-    /// Returns the cell above or below a formula that holds a copy of it.
+    /// Returns the cell directly above or below that contains a copy of the formula.
     pub(super) fn adjacent_copy(&self, at: Position) -> Option<Position> {
         let shifted = |at, rows| {
             let text =

@@ -1,6 +1,7 @@
-//! Moves rows and columns. References follow them, and ranges keep their remaining cells.
+//! Moves rows and columns. References are updated to the new positions, and ranges continue to cover their
+//! remaining cells.
 //!
-//! Rows that move within a table or a summed list just swap slots, as in a sort, which tears nothing. Any
+//! Rows that move within a table or a summed list just swap slots, as in a sort, so no range is broken. Any
 //! other move reorders the slots themselves and re-anchors every known range. A concurrently written range
 //! may lose rows or columns, which is reported as a [conflict](crate::conflict).
 
@@ -30,7 +31,7 @@ type PlannedFormulas = Vec<(SheetId, CellKey, String)>;
 /// A range's first and last position on one axis.
 type Span = (usize, usize);
 
-/// The ranges that refer to a sheet. Tables and attachments still have their old spans.
+/// The ranges that refer to a sheet. Tables and attached objects still have their old spans.
 struct PlannedRanges<'a> {
     axis: Axis,
     span: &'a dyn Fn(Span) -> Span,
@@ -55,7 +56,8 @@ impl SheetDocument {
         self.freeze_within(edit, sheet, axis, count)
     }
 
-    /// Moves rows or columns to just before position `to`. Cells move with them, and formulas follow.
+    /// Moves rows or columns, along with their cells, to just before position `to`. References in formulas
+    /// are updated.
     ///
     /// # Errors
     ///
@@ -96,7 +98,7 @@ impl SheetDocument {
                         .into_iter()
                         .any(|row| self.workbook.is_filled_down(here, Position { row, col: *col }))
             };
-            // A running total keeps its pattern, as in a sort.
+            // A running total keeps its relative references, as it does in a sort.
             if let Some((row, col)) = at.filter(is_running) {
                 running.borrow_mut().extend(here.key_at(row, col));
                 moving.is_enclosed.set(true);
@@ -145,7 +147,8 @@ impl SheetDocument {
         self.write_planned_ranges(&mut edit, sheet, ranges, &running.take())?;
         self.preserve_frozen_count(&mut edit, sheet, axis, frozen)?;
         if let Some(step) = undo {
-            // This confirms the ranges it finds, so their old endpoints must already be gone.
+            // Logging the move marks the existing ranges as up to date, so their old endpoints must already
+            // have been replaced.
             let key = self.log_key(0, MOVE);
             self.log_move(&mut edit, (sheet, axis), &key, entry.clone())?;
             self.undo_stacks.lock().record_reordering(Reordering {
@@ -175,7 +178,7 @@ impl SheetDocument {
         self.write_planned_ranges(edit, sheet, ranges, &BTreeSet::new())
     }
 
-    /// Returns the columns in which these rows hold copies of one formula that reads its neighbors.
+    /// Returns the columns in which these rows contain a filled-down formula that references adjacent rows.
     fn running_columns(&self, here: &Sheet, rows: Range<usize>) -> BTreeSet<usize> {
         let is_filled =
             |col| rows.clone().skip(1).all(|row| self.workbook.is_filled_down(here, Position { row, col }));
@@ -195,7 +198,8 @@ impl SheetDocument {
         reference: impl Fn(Option<(usize, usize)>, &Reference) -> Option<Reference>,
     ) -> PlannedRanges<'a> {
         let formulas = self.workbook.sheets().iter().flat_map(|home| {
-            // The running total of a deleted row keeps its pattern wherever the other rows move.
+            // A running total in a deleted row keeps its relative references, regardless of where the other
+            // rows move.
             let is_dormant = move |key, cell| {
                 axis == Axis::Row && home.position(key).is_none() && has_relative_anchors(cell)
             };
@@ -226,7 +230,7 @@ impl SheetDocument {
         running: &BTreeSet<CellKey>,
     ) -> Result<(), EditError> {
         let map = |range: CellRange| range.with_span(axis, span(range.span(axis)));
-        // Tables come first, because the ranges that cover their columns get their tags.
+        // Write tables first, because ranges that cover a table column need the table's tag.
         for table in tables.into_iter().map(|table| SheetTable { range: map(table.range), ..table }) {
             if self.workbook.table(&table.name).is_none_or(|(_, now)| now.range != table.range) {
                 let here = self.sheet(sheet)?;
@@ -269,7 +273,7 @@ impl SheetDocument {
         wanted
     }
 
-    /// Rewrites the formulas that now differ, and re-anchors the relative ones.
+    /// Rewrites the formulas that differ from the plan, and re-anchors formulas that have relative anchors.
     pub(super) fn write_planned_formulas(
         &mut self,
         edit: &mut SheetEdit,
@@ -296,7 +300,7 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Does the same for defined names.
+    /// Rewrites the defined names that differ from the plan.
     fn write_planned_names(
         &mut self,
         edit: &mut SheetEdit,
@@ -312,7 +316,8 @@ impl SheetDocument {
     }
 }
 
-/// Maps a display-form formula's references to a sheet. `None` if it has none.
+/// Applies a mapping to every reference to the given sheet in a display-form formula. Returns `None` if the
+/// formula does not reference that sheet.
 fn map_sheet_references(
     typed: &str,
     sheet: &Sheet,
@@ -337,11 +342,11 @@ struct BlockMove {
     to: usize,
     /// True if an observed range contains every row that changes position.
     is_enclosed: std::cell::Cell<bool>,
-    /// True if these rows include the first or last row of such a range.
+    /// True if the affected rows include the first or last row of an enclosing range.
     reaches_edge: std::cell::Cell<bool>,
     /// True if an observed multi-row range changes address.
     shifts_range: std::cell::Cell<bool>,
-    /// True if such a range ends inside the moved block.
+    /// True if an observed multi-row range has an endpoint inside the moved block.
     has_range_end: std::cell::Cell<bool>,
 }
 
@@ -363,8 +368,9 @@ impl BlockMove {
         }
     }
 
-    /// Describes the move as a sort of whole rows, if it stays within an observed range. If it also crosses
-    /// the end of a smaller range, moving the slots is safer, unless that would re-anchor the outer one.
+    /// Expresses the move as a sort of entire rows, provided it stays within an observed range. If the move
+    /// also crosses the end of a smaller range, moving the slots is safer, unless that would re-anchor the
+    /// outer range.
     fn rotation(&self, sheet: &Sheet) -> Option<LogEntry> {
         let affected = self.affected();
         let has_merges =
@@ -413,7 +419,8 @@ impl BlockMove {
         (self.map_position(first), self.map_position(last))
     }
 
-    /// Returns true if a merge would lose or gain cells. Moves within it are allowed.
+    /// Returns true if the move would add cells to a merged range or remove cells from it. Moves within a
+    /// merged range are allowed.
     fn splits_merge(&self, axis: Axis, merged: CellRange) -> bool {
         let (first, last) = merged.span(axis);
         let from = &self.from;

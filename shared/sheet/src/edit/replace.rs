@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_replaced_if_any_formula_breaks() {
+    fn replace_is_aborted_if_it_would_break_a_formula() {
         let mut document = SheetDocument::new(7).unwrap();
         document.type_all(FIRST_SHEET, &[(at("A1"), "a)"), (at("A2"), "=SUM(B1)")]).unwrap();
         let refused = document.replace(FIRST_SHEET, &replacement(")", "))", true));

@@ -21,8 +21,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the earlier state has a sheet that this document never had.
-    /// [`EditError::Broken`] if a document is broken.
+    /// [`EditError::NoSheet`] if the earlier state contains a sheet that never existed in this document.
+    /// [`EditError::Broken`] if either document is broken.
     pub fn restore(&mut self, earlier: &SheetDocument) -> Result<SheetEdit, EditError> {
         self.without_undo(|document| {
             let (mut edit, mut is_whole) = (document.begin(), true);
@@ -55,7 +55,7 @@ fn restore_sheet<T: ReadTxn>(
         return put(txn, &sheet, key::DELETED, Any::Bool(true));
     };
     restore_values(txn, &sheet, old, &before);
-    // The version before a sort already has the sort's first marker.
+    // The version saved just before a sort already contains the sort's start marker.
     sheet.remove(txn, key::MOVING);
     for part in [key::ROW_ATTRIBUTES, key::COL_ATTRIBUTES, key::CELLS, key::STYLES, key::MERGES] {
         if let Some((map, before)) =
@@ -70,7 +70,8 @@ fn restore_sheet<T: ReadTxn>(
         };
         let (now, wanted) = (distinct_ids(array.iter(txn)), distinct_ids(before.iter(old)));
         let known: HashSet<&String> = wanted.iter().collect();
-        // Numbered rows and columns were implied then, after all others. The rest did not exist.
+        // Rows and columns with numeric ids were implied in the earlier version, and came after all explicit
+        // ones. Any other new ids did not exist yet.
         let is_numbered =
             |id: &str| id.strip_prefix(axis.id_prefix()).is_some_and(|it| it.parse::<u32>().is_ok());
         let (kept, added): (Vec<&String>, Vec<_>) =

@@ -1,13 +1,13 @@
 //! Reverts one author's edits while keeping everyone else's. Also reports who wrote a cell.
 //!
-//! Every entry the author wrote last gets its previous value back. Their new rows, columns and sheets are
-//! removed unless another user has written there. Their sorts and moves are reverted only if no cell could
-//! end up in the wrong row.
+//! Every entry last written by the author is restored to its previous value. Rows, columns and sheets that
+//! the author added are removed unless another user has written to them. The author's sorts and moves are
+//! reverted only if no cell could end up in the wrong row.
 
 use std::collections::{BTreeSet, HashSet};
 
 use rustidocs_document::guard::EnginePanic;
-use rustidocs_document::history::{EditOrigin, Trace, TracePiece};
+use rustidocs_document::history::{EditOrigin, Trace, TraceSegment};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::update::parser::Parent;
 use yrs::{Any, Array, Map, MapRef, Out, TransactionMut};
@@ -55,12 +55,13 @@ pub fn cell_origin(
 }
 
 impl SheetDocument {
-    /// Reverts the edits of `them`. The trace must be this document's, including deleted content.
+    /// Reverts the edits made by the author `them`. The trace must come from this document and include
+    /// deleted content.
     ///
     /// # Errors
     ///
     /// [`EditError::Moved`] if other users' edits depend on the author's sorts or moves; the document must
-    /// then be discarded. [`EditError::Broken`] if it is broken.
+    /// then be discarded. [`EditError::Broken`] if the document is broken.
     pub fn revert(&mut self, trace: &Trace<'_, '_>, them: EditOrigin) -> Result<SheetEdit, EditError> {
         let root = Parent::Root(SHEETS);
         let sheets: Vec<_> = trace.keys(root).filter_map(|id| Some((id, trace.child(root, id)?))).collect();
@@ -125,7 +126,8 @@ impl SheetDocument {
             }
             Ok::<_, EditError>(edit)
         })?;
-        // Another user's range that ends at a moved row or column would cover different cells.
+        // If another user's range ends at a moved row or column, reverting the move would change which cells
+        // it covers.
         for (before, now) in before.iter().zip(ranges(self)) {
             if now.iter().any(|(ends, length)| before.get(ends).is_some_and(|old| old != length)) {
                 return Err(EditError::Moved);
@@ -163,11 +165,11 @@ fn dimension_edits<'a>(
 ) -> Result<DimensionEdits<'a>, EditError> {
     let array = trace.child(parent, if axis == Axis::Row { key::ROWS } else { key::COLS });
     let pieces = array.map(|array| trace.pieces(array, None)).unwrap_or_default();
-    let ids = |is_wanted: &dyn Fn(&TracePiece) -> bool| -> Vec<String> {
+    let ids = |is_wanted: &dyn Fn(&TraceSegment) -> bool| -> Vec<String> {
         pieces
             .iter()
             .filter(|piece| is_wanted(piece))
-            .flat_map(TracePiece::values)
+            .flat_map(TraceSegment::values)
             .map(|id| id.to_string())
             .collect()
     };
@@ -198,8 +200,8 @@ fn dimension_edits<'a>(
     Ok(DimensionEdits { sheet, axis, added, moved, order: Some(order) })
 }
 
-/// Returns true if a value differs from an earlier one only by growth tags. Rows that other users have added
-/// since depend on those.
+/// Returns true if a value differs from an earlier one only by growth tags. Rows added later by other users
+/// depend on those tags.
 fn differs_only_by_tags(now: Option<Out>, earlier: &Any) -> bool {
     let Some(Out::Any(now)) = now else { return false };
     let now = now.to_string();
@@ -225,7 +227,7 @@ mod tests {
         Position { row, col }
     }
 
-    /// Runs the steps, reverts the guest's, and returns the cell inputs of all sheets.
+    /// Runs the steps, reverts the guest's edits, and returns the cell inputs of all sheets.
     fn run_and_revert(steps: &[AuthoredStep]) -> Result<String, EditError> {
         let options = DocumentOptions { kind: DocumentKind::Sheet, keep_deleted: true };
         let mut document = SheetDocument::from_document(Document::new(options, 7)).unwrap();

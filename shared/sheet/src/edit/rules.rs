@@ -51,7 +51,8 @@ impl SheetDocument {
         let Some(typed) = rule.formula() else {
             return Ok(rule.clone());
         };
-        // It is evaluated on another sheet, where a string would refer to different cells.
+        // The rule's formula is evaluated on another sheet, where an address given as a string would refer to
+        // different cells.
         if typed.to_uppercase().contains("INDIRECT(") {
             return Err(EditError::Condition);
         }

@@ -28,7 +28,8 @@ impl SheetDocument {
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id: SheetId = format!("{}-{}", base36(client), base36(u64::from(clock))).into();
         let mut edit = self.begin();
-        // If users deleted all sheets concurrently, one is shown anyway. It must not vanish now.
+        // If users concurrently deleted all sheets, one of them is still shown. Adding a sheet must not make
+        // that one disappear.
         if let [only] = self.workbook.sheets() {
             let only = only.id().clone();
             self.without_undo(|document| {
@@ -106,7 +107,7 @@ impl SheetDocument {
         if *change == SheetChange::Hidden(true) && others.clone().all(|other| other.properties.hidden) {
             return Err(EditError::Last);
         }
-        // Iteration is on as long as any sheet enables it.
+        // Iterative calculation stays on as long as any sheet enables it.
         let also =
             others.filter(|other| other.properties.iterates && *change == SheetChange::Iterates(false));
         let ids: Vec<SheetId> = also.map(|other| other.id().clone()).chain([sheet.into()]).collect();

@@ -31,9 +31,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many,
-    /// [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also fails if the sheet
-    /// does not exist or the document is broken.
+    /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many
+    /// rows, [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also fails if the
+    /// sheet does not exist or the document is broken.
     pub fn sort_rows(
         &mut self,
         sheet: &str,
@@ -68,7 +68,7 @@ impl SheetDocument {
         self.undo_stacks.lock().record_sort(sheet, if pinned.is_empty() { Vec::new() } else { slots });
         self.write_reanchored(&mut edit, reanchored)?;
         self.write_planned_formulas(&mut edit, wanted, |_, _| true)?;
-        // A rule or an image within a single sorted row moves with it.
+        // A conditional format or image that lies within a single sorted row moves with that row.
         let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
         self.remap_attached(&mut edit, sheet, &attached, |at| {
             (at.rows() > 1 || !is_sorted(&at)).then_some(at)
@@ -128,7 +128,8 @@ impl SheetDocument {
     ) -> Option<Reference> {
         let (within, copied) =
             (shift_with_row(target, row, to, rows), shift_with_row(target, row, to, &(0..SHEET_ROWS_MAX)));
-        // The first cell of a running balance reads the row above the list, but is a copy of the others.
+        // The first cell of a running balance references the row above the list, but has the same filled-down
+        // formula as the cells below it.
         let is_filled = |row| self.workbook.is_filled_down(here, Position { row, col });
         let read = CellRange::from(target);
         let is_adjacent = read.first_row <= row + 1 && row <= read.last_row + 1;
@@ -155,7 +156,7 @@ impl SheetDocument {
             replace_references(stored, |reference| {
                 reference.sheet.map_or(own.is_some(), |id| *id == **here.id()).then_some(())?;
                 if reference.is_relative() {
-                    // An endpoint in the formula's own row is correct in any order.
+                    // An endpoint in the formula's own row stays correct regardless of the row order.
                     let has_distance = reference.rows()?.into_iter().any(has_row_offset);
                     relative.extend(sorted.map(|(key, _)| key).filter(|_| has_distance));
                     return None;
@@ -194,7 +195,7 @@ fn invert_order(rows: &Range<usize>, order: &[usize]) -> Option<Vec<usize>> {
     targets.into_iter().collect()
 }
 
-/// Returns the ids of the columns that have content, formatting or notes beside a range.
+/// Returns the ids of the columns that have content, formatting or notes to the left or right of a range.
 fn columns_beside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
     let is_beside = |key: &CellKey| {
         here.cols.position(key.col).is_some_and(|col| !(range.first_col..=range.last_col).contains(&col))

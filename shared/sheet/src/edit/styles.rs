@@ -15,8 +15,8 @@ use crate::{CellKey, DimensionKey, Sheet, SheetDocument, SheetEdit, key};
 type StyleUpdates = Vec<(Arc<str>, Style)>;
 
 impl SheetDocument {
-    /// Changes cell styles. An entire row, column or sheet stores one style for all cells that lack their
-    /// own.
+    /// Changes cell styles. For an entire row, column or sheet, a single style is stored and applies to every
+    /// cell that has no style of its own.
     ///
     /// # Errors
     ///
@@ -48,8 +48,8 @@ impl SheetDocument {
         let across = range.last_col + 1 == SHEET_COLS_MAX;
         let styles = match (down && range.first_row == 0, across && range.first_col == 0) {
             (true, true) => sheet_updates(here, |_| false, &restyle),
-            // A range that reaches the last row may start below the first. The cells above it keep their
-            // styles.
+            // A range that extends to the last row does not have to start at the first row. The cells above
+            // it keep their styles.
             (true, false) => column_updates(here, range, &restyle),
             (false, true) if down && range.first_row < range.rows() => {
                 sheet_updates_from_row(here, range.first_row, &restyle)
@@ -62,8 +62,8 @@ impl SheetDocument {
         self.write_styles(edit, sheet, styles)
     }
 
-    /// Stores styles. If any is too large, nothing changes, unless the edit already has changes that must be
-    /// published; then those styles are just skipped.
+    /// Stores styles. If any style is too large, nothing is changed. However, if the edit already contains
+    /// changes that must be published, only the oversized styles are skipped.
     pub(super) fn write_styles(
         &mut self,
         edit: &mut SheetEdit,
@@ -139,7 +139,7 @@ fn row_updates(here: &Sheet, range: CellRange, restyle: impl Fn(&mut Style)) -> 
             put.push((format!("{}:{ALL}", here.rows.id(row)).into(), style));
         }
         if old.is_none() {
-            // This row's cells used their column styles until now. The new row style overrides those.
+            // The cells in this row previously used their column styles, which the new row style overrides.
             let crossing = here.col_styles.keys().map(|col| CellKey { row, col: *col });
             put.extend(explicit_cell_updates(
                 here,
@@ -153,7 +153,7 @@ fn row_updates(here: &Sheet, range: CellRange, restyle: impl Fn(&mut Style)) -> 
     put
 }
 
-/// Returns updates for the sheet style and all other styles in it, except for excluded rows.
+/// Returns updates for the sheet-wide style and every other style in the sheet, skipping the excluded rows.
 fn sheet_updates(
     here: &Sheet,
     stays: impl Fn(DimensionKey) -> bool,
@@ -176,8 +176,8 @@ fn sheet_updates(
     all.into_iter().chain(rows).chain(cols).chain(cells).collect()
 }
 
-/// Returns updates that restyle the sheet from a row down. The rows above keep their current style
-/// explicitly.
+/// Returns updates that restyle the sheet from the given row downward. The rows above are given explicit
+/// styles so that they look the same as before.
 fn sheet_updates_from_row(here: &Sheet, first_row: usize, restyle: impl Fn(&mut Style)) -> StyleUpdates {
     let above: Vec<DimensionKey> = (0..first_row).filter_map(|row| here.rows.at(row)).collect();
     let is_above = |row: DimensionKey| here.rows.position(row).is_some_and(|at| at < first_row);

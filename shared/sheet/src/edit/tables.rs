@@ -9,7 +9,8 @@ use crate::{Axis, Cell, CellInput, CellKey, Sheet, SheetDocument, SheetEdit, She
 const MODEL_DISTANCE_MAX: usize = 100;
 
 impl SheetDocument {
-    /// Converts a range with a header row to a table with an unused name. Totals stay below it.
+    /// Converts a range with a header row to a table and assigns it an unused name. Any totals remain below
+    /// the table.
     ///
     /// # Errors
     ///
@@ -60,7 +61,7 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Stores a table whose last row has changed. The ranges that grew with it follow.
+    /// Stores a table whose last row has changed, and updates the ranges that grew with the table.
     fn set_last_row(
         &mut self,
         edit: &mut SheetEdit,
@@ -108,8 +109,8 @@ impl SheetDocument {
         self.write_names(edit, vec![(table.name.clone(), stored)])
     }
 
-    /// Returns the name and axis of each table that can expand: either the row below is empty and it has no
-    /// totals, or the cell after its last header is empty.
+    /// Returns the name and axis of each table that can expand. A table can expand downward if it has no
+    /// totals and the row below is empty, and to the right if the cell after its last header is empty.
     pub(super) fn expandable_tables(&self, sheet: &str) -> Vec<(String, Axis)> {
         let Some(here) = self.workbook.sheet(sheet) else { return Vec::new() };
         let is_empty = |at: Position| here.cell_at(at.row, at.col).is_none();
@@ -122,7 +123,8 @@ impl SheetDocument {
         open.collect()
     }
 
-    /// Adds the columns after a table in which an edit entered headers, unless they had other content.
+    /// Extends a table to the adjacent columns where the edit entered a header, unless those columns already
+    /// had other content.
     fn widen(&self, here: &Sheet, mut table: SheetTable, changed: &[CellKey]) -> SheetTable {
         let is_changed =
             |row, col| here.key_at(row, col).is_some_and(|key| changed.binary_search(&key).is_ok());
@@ -140,8 +142,8 @@ impl SheetDocument {
         }
     }
 
-    /// Expands a table over the adjacent rows or columns that an edit filled. Empty cells in new rows get
-    /// their column's formula.
+    /// Expands a table to include the adjacent rows or columns that an edit filled. Column formulas are
+    /// copied into the empty cells of new rows.
     pub(super) fn expand_table(
         &mut self,
         edit: &mut SheetEdit,
@@ -200,8 +202,8 @@ impl SheetDocument {
         self.copy_template_row(edit, sheet, added, model, neighbour)
     }
 
-    /// Inserts rows. Inside a table, they join the ranges that cover its columns and inherit the column
-    /// formulas.
+    /// Inserts rows. Rows inserted into a table are included in the ranges that cover its columns, and
+    /// inherit the column formulas.
     pub(super) fn insert_rows(
         &mut self,
         edit: &mut SheetEdit,
@@ -239,8 +241,8 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Removes the last row from a table if a total was just typed into it. Typing the total's label had
-    /// turned it into a data row.
+    /// Removes the last row from a table if a total was just typed into that row. The row was added to the
+    /// table as a data row when the total's label was typed.
     pub(super) fn detach_total_row(
         &mut self,
         edit: &mut SheetEdit,
@@ -256,7 +258,7 @@ impl SheetDocument {
                 && self.workbook.is_total(here, at, table.range)
         });
         let Some(mut table) = table.cloned() else { return Ok(()) };
-        // The column formulas would look like totals.
+        // Clear the column formulas in this row, since they would be mistaken for totals.
         let row = CellRange { first_row: at.row, ..table.range };
         let copies = row.positions().filter(|at| self.workbook.is_filled_down(here, *at));
         self.write_contents(edit, sheet, copies.map(|at| (at, CellInput::Nothing)).collect())?;
@@ -264,7 +266,7 @@ impl SheetDocument {
         self.set_last_row(edit, sheet, &table)
     }
 
-    /// Copies a newly entered formula to the rest of its table column, if that is empty.
+    /// Copies a newly entered formula to the other cells in its table column, if they are all empty.
     pub(super) fn fill_column(
         &mut self,
         edit: &mut SheetEdit,

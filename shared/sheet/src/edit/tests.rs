@@ -167,7 +167,7 @@ fn copied_formula_survives_row_insert_or_sort_before_paste() {
     fixture.document.sort_rows(FIRST_SHEET, range("A2", "A3"), &[2, 1]).unwrap();
     fixture.document.paste(FIRST_SHEET, range("D8", "D8"), &copied).unwrap();
     assert_eq!(fixture.input_at("D8"), "=$A$2+C8", "as in the cell itself");
-    // Its old text would now reference a different cell.
+    // The formula text on the clipboard would now reference a different cell.
     fixture.enter("B6", "new");
     assert_eq!(fixture.document.paste(FIRST_SHEET, range("D9", "D9"), &copied), Err(EditError::CopyAgain));
     let copied = fixture.document.copy(FIRST_SHEET, range("D8", "D8")).unwrap();
@@ -377,7 +377,7 @@ fn typing_a_new_header_expands_the_table() {
 }
 
 #[test]
-fn row_inserted_above_totals_joins_the_table() {
+fn row_inserted_above_totals_becomes_part_of_the_table() {
     let mut fixture = Fixture::new();
     fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\tDouble\n1\n2\nTotal").unwrap();
     fixture.document.define_name(FIRST_SHEET, "Costs", "=TABLE(A1:B4,TRUE)").unwrap();

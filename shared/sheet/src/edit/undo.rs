@@ -1,11 +1,11 @@
-//! Undo and redo. They revert one action, and never another user's work:
+//! Undo and redo. Each reverts a single action and never discards another user's work:
 //!
 //! - A cell, style or other entry that another user has since overwritten is left unchanged.
 //! - A new row, column or sheet is kept if another user has written to it.
-//! - A sort or move is undone completely or not at all. It is kept if another user has overwritten one of its
-//!   entries, or has sorted or moved along the same sheet and axis.
+//! - A sort or move is undone completely or not at all. It is not undone if another user has overwritten one
+//!   of its entries, or has sorted or moved along the same axis of the same sheet.
 //!
-//! The user is notified if anything is kept ([`SheetEdit::is_partial`]).
+//! The user is notified if any part could not be undone ([`SheetEdit::is_partial`]).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -60,8 +60,8 @@ impl SheetDocument {
         Ok(undo.next(Direction::Undo))
     }
 
-    /// Marks the start or end of a sort or move. A large one spans several updates, and the history must not
-    /// offer a version in between.
+    /// Marks the start or end of a sort or move. A large sort or move spans several updates, and the version
+    /// history must not offer an intermediate state.
     pub(super) fn mark_moving(
         &mut self,
         edit: &mut SheetEdit,
@@ -107,8 +107,8 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Returns true if the sheet, or the row in one of the slots, is deleted. Undoing a sort would move that
-    /// row to another slot and hide the cells beside it there.
+    /// Returns true if the sheet or a row in one of the slots has been deleted. Undoing a sort would move the
+    /// deleted row to another slot, hiding that slot's cells outside the sorted range.
     fn is_any_deleted(&self, sheet: &str, slots: &[DimensionKey]) -> bool {
         self.workbook.sheet(sheet).map(Sheet::rows).is_none_or(|rows| {
             slots.iter().any(|slot| rows.position(rows.arrangement().rows.row(*slot)).is_none())
@@ -129,11 +129,11 @@ impl SheetDocument {
         deleted.chain(moved.map(|it| (it.sheet.clone(), it.moved.slots.iter().copied().collect()))).collect()
     }
 
-    /// Stops a step from deleting the last sheet, or new sheets, rows and columns that have content. The
-    /// author's later steps are already undone, so that content is another user's.
+    /// Prevents an undo step from deleting the last sheet, or any new sheet, row or column that has content.
+    /// The author's later steps have already been undone, so any remaining content belongs to another user.
     fn skip_unsafe_deletions(&self, step: &mut UndoEntry, direction: Direction) {
         let removes_new = step.adds && direction == Direction::Undo;
-        // The step itself may have filled its new rows.
+        // The content of the new rows may have been written by this same step.
         let cells = step
             .writes
             .iter()
@@ -155,7 +155,7 @@ impl SheetDocument {
                     let len = writes.len();
                     writes.retain(|write| line(&write.key).is_none_or(|line| !used.contains(&line)));
                     if writes.len() < len {
-                        // A row that is kept must also remain in its ranges.
+                        // A row that is not deleted must also stay in the ranges that include it.
                         writes.retain(|write| !write.key.ends_with(MARK));
                     }
                 }
@@ -183,15 +183,15 @@ impl SheetDocument {
         self.swap_entries(edit, step)?;
         let moved = Move { from: moved.to, to: moved.from, is_undone: !moved.is_undone, ..moved };
         let log = |document: &mut Self| document.log_move(edit, (&sheet, axis), &key, moved.clone());
-        // Neither undo nor redo re-anchors the ranges that others have written since, so neither confirms
-        // them.
+        // Undo and redo do not re-anchor ranges that other users have written in the meantime, so they must
+        // not mark those ranges as up to date.
         self.write_as(WriteKind::Undo, log).map_err(|_| EnginePanic)?;
         self.mark_moving(edit, &sheet, false)?;
         step.reordering = back.map(|step| Reordering { sheet, axis, moved, key, step });
         Ok(())
     }
 
-    /// Swaps a step's values with the document's.
+    /// Swaps the values stored in an undo step with the current values in the document.
     fn swap_entries(&mut self, edit: &mut SheetEdit, step: &mut UndoEntry) -> Result<(), EnginePanic> {
         self.change(edit, |txn, _| {
             for (path, writes) in &mut step.writes {

@@ -39,7 +39,7 @@ pub(super) fn read(text: &str, context: &InputContext) -> Option<(f64, Option<St
     Some((DateTimeSerial { milliseconds }.to_number(), Some(format)))
 }
 
-/// Parses a signed time balance, such as `-1:30` or `+0:45`.
+/// Parses a signed duration, such as `-1:30` or `+0:45`.
 fn signed_time(text: &str, locale: &Locale) -> Option<(i64, String)> {
     let (sign, size) = split_sign(text)?;
     let (milliseconds, format) = time(size, locale)?;
@@ -159,13 +159,13 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
             order_components(one, two, three, sign_alone, locale)
                 .and_then(|(written, order)| finish(&written, order, sign, context))
         }
-        // 14.5.
+        // A day and month without a year, such as `14.5.`
         [Number(day), Between("."), Number(month), Between(".")]
             if locale.date_separator == '.' && locale.order == DateOrder::DayMonthYear =>
         {
             finish(&numeric_parts(day, month, None)?, DateOrder::DayMonthYear, ".", context)
         }
-        // 3/4 is a date in every spreadsheet.
+        // Every spreadsheet app parses 3/4 as a date.
         [Number(one), Between("/"), Number(two)] if locale.date_separator == '/' => match locale.order {
             DateOrder::DayMonthYear => finish(&numeric_parts(one, two, None)?, locale.order, "/", context),
             _ => finish(&numeric_parts(two, one, None)?, locale.order, "/", context),
@@ -181,7 +181,7 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
             finish(
                 &written,
                 DateOrder::DayMonthYear,
-                // 14 févr. 2026 contains an abbreviation.
+                // The month name may be abbreviated with a period, as in 14 févr. 2026.
                 if again.trim().is_empty() || again == ". " { sign } else { again },
                 context,
             )
@@ -198,7 +198,7 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
                 DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
             finish(&written, DateOrder::MonthDayYear, " ", context)
         }
-        // Feb 14; `Sep-2` is a gene name.
+        // Matches Feb 14 but not `Sep-2`, which is a gene name.
         [Word(month), Between(" " | ". "), Number(day)]
             if day.len() <= 2 && locale.order == DateOrder::MonthDayYear =>
         {
@@ -243,7 +243,7 @@ fn order_components<'a>(
 }
 
 fn numeric_parts<'a>(day: &'a str, month: &'a str, year: Option<&'a str>) -> Option<DateParts<'a>> {
-    // The format has two digits if both numbers do, as in 04.05. and 14.12.
+    // Use a zero-padded format if both day and month have two digits, as in 04.05. and 14.12.
     let padded = day.len() == 2 && month.len() == 2;
     let number = digits(month).filter(|_| month.len() <= 2)?;
     Some(DateParts {
@@ -259,7 +259,7 @@ fn month_by_name(name: &str, locale: &Locale) -> Option<(u32, String)> {
     let is = |known: &str| known.to_lowercase().trim_end_matches('.') == name;
     let among = |names: &[&str]| names.iter().position(|known| is(known));
     let long = among(locale.months).or_else(|| among(&ENGLISH)).map(|month| (month, "mmmm"));
-    // Sep and Sept.
+    // Accept both "Sep" and "Sept".
     let begins = |known: &&str| name.len() >= 3 && known.to_lowercase().starts_with(&name);
     let short = || among(locale.months_short).or_else(|| ENGLISH.iter().position(&begins));
     let (month, letters) = long.or_else(|| short().map(|month| (month, "mmm")))?;

@@ -14,7 +14,7 @@ pub(super) fn infer_context(context: &InputContext, texts: &[&str]) -> InputCont
     {
         agreed.locale = agreed.locale.with_decimal(decimal);
     }
-    // A single date implies nothing about the next one entered.
+    // A single date is not enough to infer the notation of later input.
     if texts.len() > 1
         && let Some(order) = common_value(texts.iter().filter_map(|text| date_order(text)))
     {
@@ -35,7 +35,7 @@ fn infer_decimal_separator(text: &str, locale: &Locale) -> Option<char> {
         return None;
     }
     let is_number = |decimal| number::read(text, &locale.with_decimal(decimal)).is_some();
-    // `12.10` may be a date in October, and `1.234.567` a version.
+    // `12.10` could be a date in October, and `1.234.567` could be a version number.
     let has_points_only = text.bytes().all(|letter| letter.is_ascii_digit() || letter == b'.');
     match (is_number('.'), is_number(',')) {
         (true, false) if !(has_points_only && is_day_and_month(text)) => Some('.'),

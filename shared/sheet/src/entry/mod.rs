@@ -1,4 +1,5 @@
-//! Parses user input into a value, as any spreadsheet does, but never into one that the user did not mean.
+//! Parses user input into a value, like other spreadsheet apps, but avoids conversions that the user did not
+//! intend.
 //!
 //! Ambiguous input is parsed in the user's locale. Unambiguous input is parsed the same everywhere (`39,50`
 //! is not a thousands grouping in any locale). Phone numbers, nonexistent dates and numbers that would lose
@@ -54,7 +55,7 @@ impl CellInput {
     pub fn parse_all(texts: &[&str], context: &InputContext) -> Vec<CellInput> {
         let context = infer_locale::infer_context(context, texts);
         let typed = texts.iter().map(|text| match CellInput::read(text, &context) {
-            // It may use a different notation from the others.
+            // This input may use a different notation from the other inputs.
             CellInput::Text(_) => CellInput::parse(text, &context),
             typed => typed,
         });

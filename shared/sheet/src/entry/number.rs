@@ -8,7 +8,7 @@ const EXACT_INTEGERS: u64 = 1 << 53;
 const PHONE_DIGITS: usize = 8;
 /// Minimum decimal places for a currency amount.
 const AMOUNT_PLACES: usize = 2;
-/// Maximum digits in the integer part, numerator or denominator of `1 3/4`.
+/// Maximum number of digits in the integer part, numerator or denominator of `1 3/4`.
 const FRACTION_DIGITS_MAX: usize = 3;
 
 /// Currency symbols, and ISO 4217 codes that are neither units nor words. Where one is a prefix of another,
@@ -30,7 +30,7 @@ struct Digits {
     integer: bool,
 }
 
-/// Signs, parentheses and currency around the digits, each at most once.
+/// The sign, parentheses and currency around the digits. Each can appear at most once.
 #[derive(Default)]
 struct Affixes<'a> {
     sign: Option<char>,
@@ -59,7 +59,7 @@ pub(super) fn read(text: &str, locale: &Locale) -> Option<(f64, Option<String>)>
     }
     let is_signed = marks.sign.is_some() || marks.in_brackets;
     let without_cents = without_cents(rest, locale);
-    // Banks write `123.45-`, but `2-` is a school grade.
+    // Accept a trailing minus as in the bank notation `123.45-`, but not in `2-`, which is a school grade.
     let minus_after = rest.strip_suffix('-').filter(|_| without_cents.is_none() && !is_signed);
     let digits = digits(without_cents.or(minus_after).unwrap_or(rest), locale)?;
     let is_amount = marks.currency.is_some();
@@ -228,8 +228,8 @@ fn digits(text: &str, locale: &Locale) -> Option<Digits> {
     })
 }
 
-/// Returns true if the character can be a thousands separator: the locale's own, or one with no other use in
-/// numbers. If the number has decimal places, that includes space, period and comma.
+/// Returns true if the character can be a thousands separator, meaning that it is the locale's separator or
+/// has no other use in numbers. If the number has decimal places, a space, period or comma is also accepted.
 fn is_separator(letter: char, has_places: bool, locale: &Locale) -> bool {
     const NARROW_SPACES: [char; 4] = ['\u{a0}', '\u{2007}', '\u{2009}', '\u{202f}'];
     match letter {

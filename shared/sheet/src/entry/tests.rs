@@ -30,7 +30,7 @@ fn describe_input(text: &str, country: &str) -> String {
 }
 
 #[test]
-fn input_parses_as_in_other_spreadsheets() {
+fn input_parsing_follows_spreadsheet_conventions() {
     let number = |number| CellInput::Number(number, None);
     let text = |text: &str| CellInput::Text(text.to_owned());
     for (typed, cell) in [
@@ -123,7 +123,7 @@ fn currency_dates_and_times_keep_their_input_format() {
         ("de_CH", "1,234.50", "1234.5 1’234.50"),
         ("fr_FR", "1.234,50", "1234.5 1\u{202f}234,50"),
         ("en_US", "1.234.567 €", "1234567 1,234,567.00 €"),
-        // Amounts without cents, which LibreOffice mistakes for negative.
+        // Amounts without cents, which LibreOffice misreads as negative numbers.
         ("de_DE", "12,- €", "12 12,00 €"),
         ("de_DE", "12,–", "12 12"),
         ("de_CH", "CHF 1'200.--", "1200 CHF 1’200.00"),
@@ -228,7 +228,7 @@ fn non_numeric_or_lossy_input_remains_text() {
 }
 
 #[test]
-fn one_amount_disambiguates_the_rest_of_its_column() {
+fn column_notation_is_inferred_from_an_unambiguous_amount() {
     let numbers = |texts: &[&str]| -> Vec<f64> {
         let typed = CellInput::parse_all(texts, &context("en_US")).into_iter();
         typed.map(|typed| if let CellInput::Number(number, _) = typed { number } else { f64::NAN }).collect()
@@ -238,7 +238,7 @@ fn one_amount_disambiguates_the_rest_of_its_column() {
     assert_eq!(numbers(&["12,- €", "$5.50", "1,234"]), [12.0, 5.5, 1234.0]);
     assert_eq!(numbers(&["05/06/2026", "14/06/2026"]), [46178.0, 46187.0]);
     assert_eq!(numbers(&["05/06/2026", "06/14/2026"]), [46148.0, 46187.0]);
-    // Periods and commas in non-numeric text imply nothing about numbers.
+    // Periods and commas in non-numeric text do not affect how numbers are parsed.
     let typed = CellInput::parse_all(&["Python 3.13", "Kapitel 2.75", "1.250"], &context("de_DE"));
     assert_eq!(typed[2], CellInput::Number(1250.0, Some("#,##0".into())));
 }

@@ -11,7 +11,7 @@ use crate::workbook::Sheet;
 /// The cells are too far apart: nearly all of the CSV would be commas and empty lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the data spans too many rows and columns for CSV")]
-pub struct TooSparse;
+pub struct SparseSheetError;
 
 /// Characters that start a formula in Excel or LibreOffice.
 const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
@@ -21,7 +21,7 @@ const USUAL_SEPARATORS: [char; 3] = [',', ';', '\t'];
 
 /// Escapes text so that no app evaluates it as a formula.
 pub fn escape_formula(text: String) -> String {
-    // The text's own apostrophes must round-trip too.
+    // Apostrophes that are part of the text must round-trip too.
     if looks_like_formula(text.trim_start_matches('\'')) { format!("'{text}") } else { text }
 }
 
@@ -31,7 +31,7 @@ pub fn unescape_formula(field: &str) -> &str {
 }
 
 fn looks_like_formula(text: &str) -> bool {
-    // Apps may strip these on import.
+    // Other apps may strip these characters on import.
     let is_unseen = |c: char| c.is_whitespace() || c.is_control() || c == '\u{feff}';
     text.trim_start_matches(is_unseen).strip_prefix(FORMULA_SIGNS).is_some_and(|rest| !rest.is_empty())
 }
@@ -47,14 +47,14 @@ fn looks_like_formula(text: &str) -> bool {
 ///
 /// # Errors
 ///
-/// [`TooSparse`] if the cells are so far apart that commas and newlines exceed the budget.
+/// [`SparseSheetError`] if the cells are so far apart that commas and newlines exceed the budget.
 pub fn write(
     sheet: &Sheet,
     filled: &[CellKey],
     separator: char,
     room: &mut usize,
     value: impl Fn(usize, usize) -> String,
-) -> Result<String, TooSparse> {
+) -> Result<String, SparseSheetError> {
     let cells = || sheet.cells.keys().chain(filled.iter().copied());
     let (rows, cols) = sheet.extent_of(cells());
     // Visit only existing cells: the bounding box of two distant cells can contain billions.
@@ -66,8 +66,8 @@ pub fn write(
         true => rows * cols.saturating_sub(1),
         false => cells.chunk_by(|one, other| one.0 == other.0).map(|row| row[row.len() - 1].1).sum(),
     };
-    // A line without commas has two quotes.
-    *room = room.checked_sub(commas + 3 * rows).ok_or(TooSparse)?;
+    // Allow for the two quote characters written on an otherwise empty line.
+    *room = room.checked_sub(commas + 3 * rows).ok_or(SparseSheetError)?;
     let cols = if is_full { cols } else { 0 };
     let mut out = String::new();
     let mut cells = cells.into_iter().peekable();
@@ -80,7 +80,7 @@ pub fn write(
         }
         push_separators(&mut out, &mut fields, cols.saturating_sub(1), separator);
         if out.len() == start {
-            // An empty line would not be a record.
+            // An empty line would not be parsed as a record.
             out.push_str("\"\"");
         }
         out.push('\n');

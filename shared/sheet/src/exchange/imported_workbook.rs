@@ -1,8 +1,8 @@
 //! A workbook addressed by names and positions instead of ids: the intermediate form between a document and
 //! an external file.
 //!
-//! Each sheet feature that files also support gets a field here. `file/xlsx` reads and writes it, and
-//! `edit/imported` loads it into a document.
+//! There is a field for each sheet feature that files also support. `file/xlsx` reads and writes these
+//! fields, and `edit/import` loads them into a document.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -50,7 +50,7 @@ pub struct ImportedSheet {
     pub notes: Vec<ImportedNote>,
     /// Multi-cell array ranges, each filled by the formula in its first cell.
     pub arrays: Vec<CellRange>,
-    /// The remaining cells of those ranges, with the file's cached values.
+    /// The remaining cells of the array ranges, with the cached values from the file.
     pub spilled: Vec<ImportedCell>,
     /// Cells whose formulas can spill to any size. Other formulas in a file have a fixed size.
     pub dynamic_arrays: Vec<Position>,
@@ -111,7 +111,7 @@ pub struct ImportedChart {
     pub stacking: Stacking,
     /// Explicit series, with references in display form.
     pub series: Vec<ChartSeries>,
-    /// The image, if this is one.
+    /// The image, if this object is an image.
     pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
@@ -148,7 +148,7 @@ pub struct ImportedDimension {
     pub size: Option<f64>,
     /// Whether they are hidden.
     pub hidden: bool,
-    /// Default style for their cells.
+    /// Default style for the cells in these rows or columns.
     pub style: Option<usize>,
 }
 
@@ -160,7 +160,7 @@ struct StyleInterner {
 }
 
 impl ImportedWorkbook {
-    /// Returns true if formulas have cached values. Some apps write none, or 0 for all.
+    /// Returns true if formulas have cached values. Some apps omit them, or write 0 for every formula.
     pub fn has_cached_values(&self) -> bool {
         let is_known = |cell: &ImportedCell| {
             cell.formula.is_some() && !matches!(cell.value, CellInput::Nothing | CellInput::Number(0.0, _))

@@ -34,7 +34,8 @@ struct JsonCell {
 /// `{"sheets":[{"id","name","rows","cols","cells":{"A1":{"value","formula"}}}]}`. Only formulas have
 /// `formula`. `rows` and `cols` count up to the last cell. Dates and times are strings, see [`plain`].
 ///
-/// `filled` returns a sheet's cells that have computed values, and `value` returns one such value.
+/// `filled` returns the cells of a sheet that have computed values, and `value` returns the computed value of
+/// a cell.
 pub fn write(
     workbook: &Workbook,
     filled: impl Fn(&Sheet) -> Vec<CellKey>,

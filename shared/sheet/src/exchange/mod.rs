@@ -1,6 +1,6 @@
 //! Data exchange with other apps.
 //!
-//! - [`csv`], [`json`]: export formats. [`plain`]: their number serialization.
+//! - [`csv`], [`json`]: export formats. [`plain`]: number serialization for both formats.
 //! - [`imported_workbook`]: the intermediate form for importing and exporting files.
 //! - [`pasted`]: parses tables from the clipboard.
 

@@ -1,5 +1,5 @@
 //! Machine-readable numbers for CSV and JSON: full precision, a decimal point, and ISO 8601 dates and times.
-//! Display formats are only for users.
+//! Display formats are not applied.
 
 use serde_json::Value;
 

@@ -35,7 +35,7 @@ impl DateTimeSerial {
         self.milliseconds as f64 / DAY as f64
     }
 
-    /// Returns its date, or `None` if it is not between [`FIRST_YEAR`] and [`LAST_YEAR`].
+    /// Returns the date, or `None` if the year is not between [`FIRST_YEAR`] and [`LAST_YEAR`].
     pub(crate) fn date(self) -> Option<NaiveDate> {
         let days = self.milliseconds.div_euclid(DAY) + EPOCH;
         let date = NaiveDate::from_num_days_from_ce_opt(i32::try_from(days).ok()?)?;
@@ -54,8 +54,8 @@ pub(crate) fn date_serial(year: i32, month: u32, day: u32) -> Option<i64> {
     (FIRST_YEAR..=LAST_YEAR).contains(&year).then(|| i64::from(date.num_days_from_ce()) - EPOCH)
 }
 
-/// Returns the serial numbers of the first day of every `months`th month, from the last at or before `low` to
-/// the first at or after `high`. `None` if any is not a valid date.
+/// Returns the serial numbers of month starts at intervals of `months` months, beginning at or before `low`
+/// and ending at or after `high`. Returns `None` if any of them is not a valid date.
 pub fn month_starts(low: f64, high: f64, months: u32) -> Option<Vec<f64>> {
     let (date, months) = (DateTimeSerial::from_number(low)?.date()?, months.max(1));
     let mut month = (date.year_ce().1 * 12 + date.month0()) / months * months;
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn days_count_from_the_end_of_1899() {
+    fn serial_numbers_count_days_from_the_end_of_1899() {
         assert_eq!(date_serial(1899, 12, 30), Some(0));
         assert_eq!(date_serial(1900, 3, 1), Some(61));
         assert_eq!(date_serial(2026, 2, 14), Some(46067));

@@ -9,19 +9,20 @@ pub(super) struct FormatSection {
     pub(super) condition: Option<SectionCondition>,
     pub(super) color: Option<&'static str>,
     pub(super) parts: Vec<FormatToken>,
-    /// Whether it has codes that other apps support, such as an era, but that are literal here.
+    /// Whether the section contains codes that other apps support but we treat as literal text, such as an
+    /// era.
     pub(super) is_foreign: bool,
 }
 
 /// A condition such as `[<100]`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct SectionCondition {
-    relation: Relation,
+    relation: ComparisonOperator,
     bound: f64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Relation {
+enum ComparisonOperator {
     Less,
     LessOrEqual,
     Greater,
@@ -51,7 +52,7 @@ pub(super) enum FormatToken {
     General,
     /// `@`: the unmodified value.
     Value,
-    /// Date or time fields, with their code length.
+    /// Date and time fields. Each holds the number of letters in its format code.
     Year(usize),
     Month(usize),
     Day(usize),
@@ -62,7 +63,7 @@ pub(super) enum FormatToken {
     Fraction(usize),
     /// AM or PM.
     HalfDay,
-    /// Elapsed hours, minutes or seconds, with their code length.
+    /// Elapsed hours, minutes or seconds, with the number of letters in the format code.
     Elapsed(char, usize),
 }
 
@@ -80,20 +81,20 @@ pub(super) struct DisplayDetail {
 impl SectionCondition {
     pub(super) fn holds(self, number: f64) -> bool {
         match self.relation {
-            Relation::Less => number < self.bound,
-            Relation::LessOrEqual => number <= self.bound,
-            Relation::Greater => number > self.bound,
-            Relation::GreaterOrEqual => number >= self.bound,
-            Relation::Equal => number == self.bound,
-            Relation::Unequal => number != self.bound,
+            ComparisonOperator::Less => number < self.bound,
+            ComparisonOperator::LessOrEqual => number <= self.bound,
+            ComparisonOperator::Greater => number > self.bound,
+            ComparisonOperator::GreaterOrEqual => number >= self.bound,
+            ComparisonOperator::Equal => number == self.bound,
+            ComparisonOperator::Unequal => number != self.bound,
         }
     }
 
     /// Returns true if only negative numbers match. The section then supplies its own minus sign.
     pub(super) fn is_negative(self) -> bool {
         match self.relation {
-            Relation::Less => self.bound <= 0.0,
-            Relation::LessOrEqual => self.bound < 0.0,
+            ComparisonOperator::Less => self.bound <= 0.0,
+            ComparisonOperator::LessOrEqual => self.bound < 0.0,
             _ => false,
         }
     }
@@ -101,12 +102,12 @@ impl SectionCondition {
     /// Parses a condition such as `<=100`.
     fn read(text: &str) -> Option<SectionCondition> {
         let relations = [
-            ("<=", Relation::LessOrEqual),
-            (">=", Relation::GreaterOrEqual),
-            ("<>", Relation::Unequal),
-            ("<", Relation::Less),
-            (">", Relation::Greater),
-            ("=", Relation::Equal),
+            ("<=", ComparisonOperator::LessOrEqual),
+            (">=", ComparisonOperator::GreaterOrEqual),
+            ("<>", ComparisonOperator::Unequal),
+            ("<", ComparisonOperator::Less),
+            (">", ComparisonOperator::Greater),
+            ("=", ComparisonOperator::Equal),
         ];
         let found =
             relations.into_iter().find_map(|(sign, relation)| Some((relation, text.strip_prefix(sign)?)));
@@ -116,7 +117,7 @@ impl SectionCondition {
 }
 
 impl FormatToken {
-    /// Returns true if the part belongs to a date.
+    /// Returns true if the token is a date field.
     pub(super) fn is_date(&self) -> bool {
         matches!(self, FormatToken::Year(_) | FormatToken::Month(_) | FormatToken::Day(_))
     }
@@ -226,7 +227,7 @@ pub(super) fn parse(code: &str) -> Vec<FormatSection> {
                 rest.next();
                 section.push_text(' ');
             }
-            // Would fill the cell with the next character.
+            // Repeating the next character to fill the cell is not supported.
             '*' => drop(rest.next()),
             '[' => {
                 let inside: String = rest.by_ref().take_while(|letter| *letter != ']').collect();

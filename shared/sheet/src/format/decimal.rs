@@ -1,5 +1,5 @@
-//! Decimal representation of a number. Cells round the digits that users see: 1.005 rounds to 1.01, even
-//! though the nearest binary value is slightly smaller.
+//! Decimal representation of a number. Rounding is based on the displayed decimal digits, so 1.005 rounds to
+//! 1.01 even though the nearest binary value is slightly smaller.
 
 use std::fmt::Write;
 
@@ -14,9 +14,9 @@ pub(super) struct Decimal {
 }
 
 impl Decimal {
-    /// Returns the digits that a spreadsheet displays for a finite number: 15, since the rest is
-    /// floating-point error (0.1+0.2 is 0.3). Exact integers keep all their digits, as do numbers of nearly
-    /// the same magnitude.
+    /// Returns the 15 significant digits that a spreadsheet displays for a finite number. Further digits are
+    /// floating-point error (0.1+0.2 displays as 0.3). Exact integers keep all their digits, as do numbers of
+    /// nearly the same magnitude.
     pub(super) fn for_display(number: f64) -> Decimal {
         let size = number.abs();
         if size < EXACT_INTEGERS && (size.fract() == 0.0 || size >= 1e15) {
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn digits_are_neither_added_nor_dropped() {
+    fn preserves_significant_digits() {
         for (number, text) in [
             (79_440_523.45, "79440523.45"),
             (4_006_381_333_931.0, "4006381333931"),
@@ -193,7 +193,7 @@ mod tests {
     proptest! {
         #[test]
         fn rounding_matches_exact_arithmetic(units in 0..100_000_000_000_i64, from in 0..5_u32, to in 0..5_u32) {
-            // Compute units / 10^from in integers, rounded half up to `to` decimals.
+            // Compute units / 10^from using integer arithmetic, rounded half up to `to` decimal places.
             let number = units as f64 / 10_f64.powi(from as i32);
             let (scale, wanted) = match from.checked_sub(to) {
                 Some(less) => (to, (units + 10_i64.pow(less) / 2) / 10_i64.pow(less)),

@@ -32,7 +32,7 @@ pub(super) fn format_fraction(parts: &[FormatToken], slash: usize, size: f64) ->
     {
         out.push_str(&whole.to_string());
     }
-    // A `?` pads for a missing digit so that the slashes in a column line up.
+    // A `?` adds padding in place of a missing digit, so that the slashes in a column line up.
     let room = |parts: &[FormatToken]| parts.iter().filter(|part| **part == FormatToken::Digit('?')).count();
     let (left, right) = (room(&before[slash - numerator..]), room(&after[..denominator_parts]));
     let fraction = format!("{}{over:>left$}/{under:<right$}", if has_whole { " " } else { "" });
@@ -60,13 +60,13 @@ fn text(part: &FormatToken) -> Option<&str> {
     if let FormatToken::Text(text) | FormatToken::Symbol(text) = part { Some(text) } else { None }
 }
 
-/// Returns the nearest fraction with a denominator up to `most`.
+/// Returns the nearest fraction whose denominator does not exceed `most`.
 fn nearest(number: f64, most: u32) -> (f64, f64) {
     let fractions = (1..=most).map(|under| {
         let under = f64::from(under);
         ((number * under).round(), under)
     });
     let error = |(over, under): &(f64, f64)| (number - over / under).abs();
-    // Among equally close fractions, the first is the simplest.
+    // If several fractions are equally close, pick the first, which is the simplest.
     fractions.min_by(|one, other| error(one).total_cmp(&error(other))).unwrap_or((0.0, 1.0))
 }

@@ -179,8 +179,8 @@ impl NumberFormat {
         }
     }
 
-    /// Returns true if this format displays everything the other does, such as all decimals or both date and
-    /// time.
+    /// Returns true if this format shows at least as much detail as the other format, such as all decimal
+    /// places or both date and time.
     pub fn is_as_detailed_as(&self, other: &NumberFormat) -> bool {
         let of =
             |format: &NumberFormat| format.sections.first().map(FormatSection::detail).unwrap_or_default();

@@ -35,7 +35,7 @@ pub enum Choice {
     Text,
 }
 
-/// Maximum selectable decimal places, as in other spreadsheets.
+/// Maximum number of selectable decimal places, as in other spreadsheets.
 const PLACES_MAX: usize = 30;
 
 impl Choice {
@@ -87,7 +87,7 @@ impl Choice {
         format_value(number, self.code(locale).as_deref(), locale).trim().to_owned()
     }
 
-    /// Returns the preset closest to a format, or `None` for a custom format.
+    /// Returns the preset that best matches a format, or `None` for a custom format.
     pub fn from_code(code: Option<&str>) -> Option<Choice> {
         let Some(code) = code else { return Some(Choice::General) };
         let format = NumberFormat::parse(code);
@@ -124,8 +124,8 @@ fn currency_pattern(gap: &str, digits: &str, locale: &Locale) -> String {
     }
 }
 
-/// Returns the format with one more or one fewer decimal place. With no format, starts from the number's
-/// displayed decimals. `None` if the format has no decimals to change.
+/// Returns the format with one decimal place added or removed. If there is no format, the number's displayed
+/// decimal places are the starting point. Returns `None` if the format has no decimal places to change.
 pub fn with_decimals(code: Option<&str>, number: f64, more: bool) -> Option<String> {
     let general = code.is_none_or(|code| code.eq_ignore_ascii_case("general"));
     let Some(code) = code.filter(|_| !general) else {

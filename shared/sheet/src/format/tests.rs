@@ -27,7 +27,7 @@ fn formatting_matches_libreoffice() {
 fn every_minute_of_the_day_formats_correctly() {
     for minute in 0..1440 {
         let wanted = format!("{:02}:{:02}", minute / 60, minute % 60);
-        // As typed, as a sum of fractions, and both with a date.
+        // Test each time as typed and as a sum of fractions, with and without a date.
         let typed = f64::from(minute) / 1440.0;
         let summed = f64::from(minute / 60) / 24.0 + f64::from(minute % 60) / 1440.0;
         for number in [typed, summed, 46067.0 + typed, 46067.0 + summed] {

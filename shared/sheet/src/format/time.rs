@@ -15,7 +15,7 @@ pub(super) fn format_date_time(parts: &[FormatToken], number: f64, locale: &Loca
     let DateTimeSerial { milliseconds } = DateTimeSerial::from_number(number)?;
     let is_duration = parts.iter().any(|part| matches!(part, FormatToken::Elapsed(..)));
     let total = if is_duration { milliseconds.abs() } else { milliseconds };
-    // Fractional seconds are rounded, but minutes never are: 12:59 lasts until 13:00.
+    // Fractional seconds are rounded, but minutes are truncated, so 12:59 is displayed until 13:00.
     let step = parts
         .iter()
         .find_map(|part| if let FormatToken::Fraction(places) = part { Some(*places) } else { None });

@@ -20,7 +20,8 @@ pub fn check(formula: &str) -> Result<usize, FormulaError> {
     check_nesting(formula)
 }
 
-/// Like [`check`], but without the length limit. For formulas derived from a checked one.
+/// Like [`check`], but without the length limit. Used for formulas derived from one that has already been
+/// checked.
 ///
 /// # Errors
 ///
@@ -31,14 +32,15 @@ pub fn check_nesting(formula: &str) -> Result<usize, FormulaError> {
     let mut column_end = 0;
     for (at, c) in formula.char_indices() {
         if c == '[' && quote.is_none() && at >= column_end {
-            // A column name can contain any character. It never reaches an engine.
+            // A column name can contain any character, and is never passed to a formula engine.
             column_end = at + super::scan::bracketed_len(&formula[at..]).unwrap_or(0);
         }
         if at < column_end {
             continue;
         }
         if let Some(end) = quote {
-            // A doubled quote closes and reopens, which does not affect the count.
+            // A doubled quote is treated as closing and reopening the string, which does not affect the
+            // nesting count.
             if c == end {
                 quote = None;
             }

@@ -74,7 +74,7 @@ pub fn to_display_with(
                 });
                 has_heading = heading.is_some();
                 out.push_str(&heading.unwrap_or_default());
-                // Without any name, the brackets would mean the whole table.
+                // Without a column name, the empty brackets would refer to the whole table.
                 is_nameless = !has_heading;
             }
             stored::StoredToken::Reference(reference) => {
@@ -103,7 +103,8 @@ pub fn resolve_range<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sh
     Some((sheet, CellRange::from(&current_address(sheet, reference)?)))
 }
 
-/// Adjusts a display-form formula for a copy this many rows down and columns right. Parts without `$` move.
+/// Adjusts a display-form formula when it is copied by the given row and column offsets. Only rows and
+/// columns without `$` are shifted.
 ///
 /// # Errors
 ///
@@ -113,8 +114,8 @@ pub fn shift(typed: &str, rows: isize, cols: isize) -> Result<String, FormulaErr
     map_references(typed, |_, target| shifted(target, rows, cols))
 }
 
-/// Rebases an imported name's formula onto a cell. It is written relative to A1, and parts without `$` wrap
-/// around the sheet edges: the last row means the row above.
+/// Rebases the formula of an imported defined name onto a cell. The formula is relative to A1, and rows and
+/// columns without `$` wrap around the sheet edges, so a reference to the last row means the row above.
 ///
 /// # Errors
 ///

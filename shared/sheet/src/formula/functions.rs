@@ -2,14 +2,16 @@
 //!
 //! `functions.tsv` has one row for each function, with these columns:
 //!
-//! 1. Its name.
-//! 2. Its parameters. `[]` marks an optional one. `numbers…` can repeat. A bare `…` repeats the previous two.
+//! 1. The function name.
+//! 2. The parameters. `[]` marks an optional parameter. `numbers…` can be repeated. A bare `…` repeats the
+//!    previous two parameters.
 //! 3. A description of the result.
 //! 4. The parameters in Spanish.
 //! 5. The description in Spanish.
-//! 6. One letter per [`ParameterKind`]. The last applies to all remaining arguments.
-//! 7. Its [`FunctionTrait`]s, or `-`.
-//! 8. Its number in xls files (MS-XLS 2.5.198.17), or `-`.
+//! 6. One letter per parameter, giving its [`ParameterKind`]. The last letter applies to all remaining
+//!    arguments.
+//! 7. The function's [`FunctionTrait`]s, or `-`.
+//! 8. The function number in xls files (MS-XLS 2.5.198.17), or `-`.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -29,7 +31,7 @@ pub struct Function {
     pub parameters: Vec<&'static str>,
     /// Description of the result.
     pub result: &'static str,
-    /// Its number in xls files, which call newer functions by name.
+    /// The function number in xls files. Newer functions are identified by name instead.
     pub xls_number: Option<usize>,
     kinds: &'static str,
     traits: Vec<FunctionTrait>,
@@ -52,13 +54,13 @@ pub enum ParameterKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FunctionTrait {
-    /// Widely used, so suggested first.
+    /// A widely used function, which is listed first in suggestions.
     Common,
-    /// The engine natively applies it element-wise over all arguments.
+    /// The engine natively applies the function element-wise to all arguments.
     Elementwise,
     /// Always returns an array.
     Array,
-    /// Returns a scalar or an array, known only after evaluation.
+    /// May return either a scalar or an array; the shape is not known until evaluation.
     Unsure,
     /// Returns text, a logical value, or a number with at most 15 digits.
     Short,
@@ -68,33 +70,34 @@ pub enum FunctionTrait {
     Logical,
     /// Returns text derived from other text.
     CutsText,
-    /// Evaluates its ranges as arrays, even in a file's non-array formula.
+    /// Evaluates range arguments as arrays, even in a non-array formula from a file.
     TakesArray,
     /// Treats a union of ranges as several arguments.
     TakesUnion,
-    /// Ignores text and logical values. In computed arrays, the engine counts logical values.
+    /// Ignores text and logical values, although the engine does count logical values in computed arrays.
     SkipsTexts,
-    /// Accepts only numbers. The engine ignores other values or treats them as 0.
+    /// Accepts only numbers. The engine ignores non-numeric values or treats them as 0.
     OnlyNumbers,
-    /// Measures dispersion. The engine returns 0 for 79440523.45 and 79440523.48.
+    /// Measures statistical dispersion. The engine incorrectly returns 0 for close values such as 79440523.45
+    /// and 79440523.48.
     Spread,
-    /// Matches ranges against criteria, and may extend a small range to the size of another.
+    /// Matches ranges against criteria, and may extend a smaller range to match the size of another range.
     Criteria,
     /// Looks up a value in a list.
     Lookup,
-    /// Exposes cancellation error in its arguments.
+    /// Sensitive to floating-point cancellation error in its arguments.
     ShowsRest,
-    /// Adds numbers, which may cancel out.
+    /// Adds numbers, so the result is subject to floating-point cancellation.
     Sum,
-    /// Gives the same result at any scale.
+    /// Scale-invariant: scaling the inputs does not change the result.
     Ratio,
     /// Changes value on every recalculation.
     Volatile,
     /// Changes value on every call.
     Random,
-    /// May read more than the cell values in its arguments.
+    /// May depend on data other than the cell values in its arguments.
     Opaque,
-    /// Depends on the time or the machine.
+    /// The result depends on the current time or the host machine.
     Changing,
 }
 
@@ -180,7 +183,7 @@ pub fn is_criterion(function: &str, place: usize) -> bool {
     place > 0 && place.is_multiple_of(2) == has_values_first
 }
 
-/// Returns true if a function evaluates this argument as an array, even in a file's non-array formula.
+/// Returns true if a function evaluates this argument as an array, even in a non-array formula from a file.
 pub fn takes_array(function: &str, place: usize) -> bool {
     let is_listed =
         has_trait(function, FunctionTrait::TakesArray) || has_trait(function, FunctionTrait::Array);
@@ -247,7 +250,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_of_the_table_parses() {
+    fn function_table_parses() {
         assert_eq!(FUNCTIONS.len(), TABLE.lines().count());
     }
 }

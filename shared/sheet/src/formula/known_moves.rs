@@ -8,12 +8,12 @@ use crate::grid::anchor::SLOT;
 use crate::grid::move_log::MoveLog;
 use crate::{Dimension, Workbook};
 
-/// The row and column moves in effect when a formula was typed.
+/// The row and column moves that had already been applied when a formula was typed.
 #[derive(Debug)]
 pub struct KnownMoves(Vec<Arc<MoveLog>>);
 
 impl KnownMoves {
-    /// Captures the moves of a workbook or its layout.
+    /// Captures the row and column moves recorded in a workbook or its layout.
     pub fn capture(workbook: &Workbook) -> KnownMoves {
         KnownMoves(
             workbook.sheets().iter().flat_map(|it| [&it.rows.moves, &it.cols.moves]).cloned().collect(),

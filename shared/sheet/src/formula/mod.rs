@@ -32,10 +32,10 @@ pub use references::reference_to;
 /// The reason a formula was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FormulaError {
-    /// It is longer than [`shared::limits::FORMULA_BYTES_MAX`].
+    /// The formula is longer than [`shared::limits::FORMULA_BYTES_MAX`].
     #[error("the formula is too long")]
     TooLong,
-    /// It is nested deeper than [`shared::limits::FORMULA_NESTING_MAX`].
+    /// The formula is nested deeper than [`shared::limits::FORMULA_NESTING_MAX`].
     #[error("the formula is nested too deeply")]
     TooDeep,
     /// A closing bracket is unmatched.
@@ -44,7 +44,7 @@ pub enum FormulaError {
     /// A string literal is unterminated.
     #[error("missing closing quote")]
     Quote,
-    /// It contains a character that is reserved for the stored form.
+    /// The formula contains a character that is reserved for the stored form.
     #[error("unexpected {0:?} in the formula")]
     Character(char),
     /// A reference exceeds the maximum sheet size.

@@ -32,18 +32,18 @@ pub struct StoredReference<'a> {
 /// A cell, or one end of a range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredCorner<'a> {
-    /// Id of the row; `None` in a whole column.
+    /// The row id, or `None` for a whole-column reference.
     pub row: Option<StoredPart<'a>>,
-    /// Id of the column; `None` in a whole row.
+    /// The column id, or `None` for a whole-row reference.
     pub col: Option<StoredPart<'a>>,
 }
 
 /// A row or column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredPart<'a> {
-    /// Its id.
+    /// The row or column id.
     pub id: &'a str,
-    /// True if it was typed with `$`.
+    /// True if the row or column was typed with `$`.
     pub absolute: bool,
 }
 
@@ -108,32 +108,32 @@ impl<'a> StoredReference<'a> {
         (alike && (whole || last.is_some())).then_some(StoredReference { sheet, first, last })
     }
 
-    /// Returns the anchors of its first and last row, or `None` for whole columns.
+    /// Returns the anchors of the first and last rows, or `None` for a whole-column reference.
     pub(crate) fn rows(&self) -> Option<[&'a str; 2]> {
         Some([self.first.row?.id, self.last.unwrap_or(self.first).row?.id])
     }
 
-    /// Returns whether its first and last row have a `$`.
+    /// Returns whether each of the first and last rows is absolute (`$`).
     pub(crate) fn absolute_rows(&self) -> [bool; 2] {
         [self.first, self.last.unwrap_or(self.first)].map(|corner| corner.row.is_some_and(|row| row.absolute))
     }
 
-    /// Returns true if it has a growth tag.
+    /// Returns true if the reference has a growth tag.
     pub(crate) fn is_tagged(&self) -> bool {
         self.rows().is_some_and(|[_, last]| crate::grid::anchor::tags(last).next().is_some())
     }
 
-    /// Returns true if it has a relative anchor.
+    /// Returns true if the reference has a relative anchor.
     pub(crate) fn is_relative(&self) -> bool {
         self.rows().into_iter().flatten().any(|id| id.contains(crate::grid::anchor::RELATIVE))
     }
 
-    /// Returns the id of its first column, which is empty for whole rows.
+    /// Returns the id of the first column, or an empty string for a whole-row reference.
     pub(crate) fn column(&self) -> &'a str {
         self.first.col.map_or("", |col| col.id)
     }
 
-    /// Replaces its row anchors.
+    /// Replaces the row anchors of the reference.
     pub(crate) fn with_rows(self, one: &'a str, other: &'a str) -> StoredReference<'a> {
         let with = |corner: StoredCorner<'a>, id| StoredCorner {
             row: corner.row.map(|row| StoredPart { id, ..row }),

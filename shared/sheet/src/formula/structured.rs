@@ -18,7 +18,7 @@ const ESCAPED: [char; 4] = ['[', ']', '#', '\''];
 pub struct StructuredReference<'f> {
     /// The table name. May be empty.
     pub table: &'f str,
-    /// The text between its outer brackets.
+    /// The text between the outer brackets.
     inside: &'f str,
 }
 
@@ -64,8 +64,8 @@ pub fn with_addresses(
     })
 }
 
-/// Adds the header references. An unqualified reference resolves to the only table on the sheet that has its
-/// columns.
+/// Adds header cell references to structured references. A reference without a table name resolves to the
+/// only table on the sheet that has the named columns.
 pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
     replace(stored, |reference| {
         let (sheet, table) = workbook.table(reference.table).or_else(|| {
@@ -83,7 +83,7 @@ pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
             let name = &reference.inside[item.clone()];
             let heading =
                 CellRange::cell(Position { row: table.range.first_row, col: table.column(&unescape(name))? });
-            // Quotes would hide the references that follow.
+            // A quote in the name would cause later references to be parsed as quoted text.
             let name = if name.contains(['"', '\'']) { "" } else { name };
             inside.replace_range(item, &(reference_to(sheet, heading, true, true)? + name));
         }
@@ -101,7 +101,7 @@ pub(super) fn heading(sheet: &Sheet, at: Position) -> Option<String> {
 }
 
 impl StructuredReference<'_> {
-    /// Returns its address in a table, without the sheet. `row` is the formula's row.
+    /// Resolves the reference to an address in a table, without the sheet name. `row` is the formula's row.
     pub fn address(&self, table: &SheetTable, row: Option<usize>) -> Option<String> {
         let (all, mut rows) = (table.range, Vec::new());
         let is_own_row = self.is_this_row();
@@ -158,7 +158,7 @@ impl StructuredReference<'_> {
             || self.items().into_iter().any(|item| self.inside[item].eq_ignore_ascii_case("#this row"))
     }
 
-    /// Returns the positions of the columns that it names. `None` if one is missing.
+    /// Returns the positions of the referenced columns, or `None` if any column is missing.
     fn cols(&self, table: &SheetTable) -> Option<Vec<usize>> {
         let is_part = |name: &&str| {
             ["#all", "#data", "#headers", "#totals", "#this row"].contains(&&*name.to_lowercase())
@@ -167,7 +167,7 @@ impl StructuredReference<'_> {
         names.map(|name| table.column(&unescape(name))).collect()
     }
 
-    /// Returns the byte ranges of its column names and specifiers such as `#All`.
+    /// Returns the byte ranges of the column names and of specifiers such as `#All`.
     fn items(&self) -> Vec<Range<usize>> {
         let (mut items, mut at) = (Vec::new(), usize::from(self.inside.starts_with('@')));
         while at < self.inside.len() {

@@ -2,8 +2,8 @@
 //!
 //! | anchors | meaning |
 //! |---|---|
-//! | `r1`, `r5` | the slots from `r1` to `r5`, whatever rows a sort puts there |
-//! | `r1`, `r5⟨tag⟩` | the same, extended to every slot that has a growth mark with this tag |
+//! | `r1`, `r5` | the slots from `r1` to `r5`, regardless of which rows are sorted into them |
+//! | `r1`, `r5⟨tag⟩` | the same slots, extended to every slot that has a growth mark with this tag |
 //! | `r3`, `r3` | the cell that is stored under row `r3`, wherever a sort puts it |
 //! | `@r3`, `@r3` | the single slot `r3` |
 //! | `r3^-1^r4^r7^c2` | *relative*: slot `r3` while cell `r7:c2` is in slot `r4`, else the row above it |
@@ -48,7 +48,7 @@ pub(crate) fn base_anchor(anchor: &str) -> &str {
     anchor.split([TAG_OPEN, RELATIVE]).next().unwrap_or(anchor)
 }
 
-/// Returns true for a relative anchor to a row other than its formula's.
+/// Returns true if the anchor is relative and points to a row other than the one containing the formula.
 pub(crate) fn has_row_offset(anchor: &str) -> bool {
     anchor.split(RELATIVE).nth(1).is_some_and(|distance| distance != "0")
 }
@@ -94,8 +94,8 @@ impl Dimension {
         Some([self.slot_at(one)?, self.slot_at(other)?])
     }
 
-    /// Returns the possibly deleted rows or columns that two anchors now point to. `None` if an id is unknown
-    /// or there are more than [`RANGE_MARKS_MAX`] marks.
+    /// Returns the rows or columns that two anchors currently point to, even if they are deleted. Returns
+    /// `None` if an id is unknown or there are more than [`RANGE_MARKS_MAX`] growth marks.
     pub(crate) fn resolve(&self, one: &str, other: &str, column: &str) -> Option<[DimensionKey; 2]> {
         if one != other {
             return self
@@ -138,7 +138,8 @@ impl Dimension {
         self.span(one, other)
     }
 
-    /// Returns the slots marked with a tag, and whether each marks the bottom.
+    /// Returns the slots that have a growth mark with this tag, and whether each mark is at the bottom of the
+    /// range.
     pub(crate) fn marks(&self, tag: &str) -> impl Iterator<Item = (DimensionKey, bool)> + use<'_> {
         self.growth_marks.get(tag).into_iter().flatten().map(|(slot, is_bottom)| (*slot, *is_bottom))
     }
@@ -148,7 +149,8 @@ impl Dimension {
         with_tag(&self.id(slot), tag) + MARK
     }
 
-    /// Returns a tag that starts with `prefix` and has no marks. Concurrent editors get the same one.
+    /// Returns a tag that starts with `prefix` and has no growth marks yet. Clients that edit concurrently
+    /// compute the same tag.
     pub(crate) fn unused_tag(&self, mut prefix: String) -> String {
         while self.marks(&prefix).next().is_some() {
             prefix.push('.');

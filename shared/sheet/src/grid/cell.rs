@@ -31,7 +31,8 @@ impl Cell {
             Cell::Bool(false) => "FALSE".to_owned(),
             Cell::Formula(formula) => formula.to_string(),
             Cell::Text(text) if is_text_format(format) => text.to_string(),
-            // With a year set, strings like `14 Feb` also parse as dates and so get an apostrophe.
+            // When the context has a year, strings like `14 Feb` also parse as dates, so they are prefixed
+            // with an apostrophe.
             Cell::Text(text) => {
                 match CellInput::parse(text, &InputContext { locale: *locale, year: Some(2000) }) {
                     CellInput::Text(same) if *same == **text => same,

@@ -1,8 +1,8 @@
 //! Per-cell storage for contents, styles or formula results.
 //!
-//! Values are stored in 64-row blocks per column, with little overhead per value. Clones share all blocks and
-//! copy one on write, so a large sheet can be handed to another thread instantly while the desktop app keeps
-//! using it.
+//! Values are stored in 64-row blocks per column, with little overhead per value. Blocks are shared between
+//! clones and copied on write, so a large sheet can be passed to another thread instantly while the desktop
+//! app keeps using it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,10 +18,10 @@ pub struct CellKey {
     pub col: DimensionKey,
 }
 
-/// Rows in a block: one for each bit of [`Block::filled`].
+/// Number of rows in a block, one for each bit of [`Block::filled`].
 const ROWS: DimensionKey = u64::BITS;
 
-/// Values by cell.
+/// A map from cells to values.
 #[derive(Debug, Clone)]
 pub struct CellMap<T> {
     /// Blocks, keyed by first row and column.
@@ -95,7 +95,7 @@ impl<T> CellMap<T> {
         })
     }
 
-    /// Iterates over the occupied cells in the same order.
+    /// Iterates over the occupied cells in the same order as [`Self::iter`].
     pub fn keys(&self) -> impl Iterator<Item = CellKey> {
         self.iter().map(|(key, _)| key)
     }
@@ -125,7 +125,7 @@ impl<T> CellMap<T> {
 }
 
 impl<T: PartialEq> CellMap<T> {
-    /// Returns the cells whose values differ in another map. Shared blocks are skipped.
+    /// Returns the cells whose values differ between the two maps. Shared blocks are skipped.
     pub fn differences(&self, other: &CellMap<T>) -> Vec<CellKey> {
         let only_there = other.blocks.keys().filter(|place| !self.blocks.contains_key(place));
         let mut found = Vec::new();

@@ -1,9 +1,9 @@
 //! A sheet's rows or columns: their order, including deleted ones that can be restored.
 //!
-//! Every sheet has the maximum number of rows and columns. The shared array lists the first ones in order.
-//! The rest are *implied*: every `r<number>` (`c<number>` for columns) not in the array, in numeric order.
-//! These have the same ids on every replica and use no memory. Cells, attributes and formulas can refer to
-//! them at any time.
+//! Every sheet has the maximum number of rows and columns, but the shared array lists only the leading ones,
+//! in order. The rest are *implied*: every `r<number>` (`c<number>` for columns) not in the array, in numeric
+//! order. Implied rows and columns have the same ids on every replica and use no memory. Cells, attributes
+//! and formulas can refer to them at any time.
 //!
 //! Strictly speaking, the array lists *slots*. Each row or column starts in the slot with its own id, and
 //! sorting moves rows between slots without changing the array.
@@ -43,8 +43,8 @@ pub enum Axis {
 /// non-numeric id. Stable for the lifetime of the workbook.
 pub type DimensionKey = u32;
 
-/// Keys from here on belong to non-numeric ids. There are more numeric keys than a sheet needs, so deleting
-/// rows or columns does not shrink it.
+/// Keys at or above this value are assigned to non-numeric ids. There are more numeric keys than a sheet
+/// needs, so deleting rows or columns does not shrink the sheet.
 const NUMBERS_END: DimensionKey = 1 << 24;
 
 const _: () = assert!(SHEET_ROWS_MAX * 16 <= NUMBERS_END as usize && SHEET_COLS_MAX <= SHEET_ROWS_MAX);
@@ -66,7 +66,7 @@ pub struct DimensionProperties {
 #[derive(Debug, Clone)]
 pub struct Dimension {
     axis: Axis,
-    /// Non-numeric ids. Their indexes determine their keys.
+    /// Non-numeric ids. The key of each id is derived from its index.
     ids: Vec<Arc<str>>,
     named: HashMap<Arc<str>, DimensionKey>,
     /// Non-default attributes, by key.
@@ -78,7 +78,7 @@ pub struct Dimension {
     pub(crate) outline: Outline,
     pub(crate) sorts: Arc<SortLog>,
     pub(crate) moves: Arc<MoveLog>,
-    /// Marked slots by tag, see [`super::anchor`].
+    /// Slots that have a growth mark, grouped by tag; see [`super::anchor`].
     pub(crate) growth_marks: BTreeMap<String, BTreeMap<DimensionKey, bool>>,
     /// The rows hidden by the user's personal filter, sorted. Overrides the shared filter. Not part of the
     /// document.
@@ -93,7 +93,7 @@ pub struct Dimension {
 }
 
 impl Axis {
-    /// Returns a sheet's length along this axis.
+    /// Returns the number of rows or columns in a sheet.
     pub const fn count(self) -> usize {
         match self {
             Axis::Row => SHEET_ROWS_MAX,
@@ -101,7 +101,8 @@ impl Axis {
         }
     }
 
-    /// Returns the default row height or column width, in pixels. A column fits a 13-digit barcode.
+    /// Returns the default row height or column width, in pixels. The default column is wide enough for a
+    /// 13-digit barcode.
     pub const fn default_size(self) -> f64 {
         match self {
             Axis::Row => 26.0,
@@ -237,7 +238,7 @@ impl Dimension {
         self.attributes.get(&line).copied().unwrap_or_default()
     }
 
-    /// Returns the positions and attributes of non-deleted rows or columns that have any, in order.
+    /// Returns the position and attributes of each non-deleted row or column that has attributes, in order.
     pub fn with_attributes(&self) -> Vec<(usize, DimensionProperties)> {
         let shown = |(line, said): (&DimensionKey, &DimensionProperties)| {
             (*said != DimensionProperties::default()).then(|| Some((self.position(*line)?, *said))).flatten()
@@ -247,8 +248,8 @@ impl Dimension {
         found
     }
 
-    /// Returns the positions that differ from the [default size](Axis::default_size), in order, with their
-    /// sizes in pixels. Hidden or filtered-out rows and columns have size 0.
+    /// Returns the position and pixel size of each row or column that does not have the [default
+    /// size](Axis::default_size), in order. Hidden or filtered-out rows and columns have size 0.
     pub fn sizes(&self) -> impl Iterator<Item = (usize, f64)> {
         let is_shared = self.own.is_none() && self.has_filter();
         let sized = |(position, said): (usize, DimensionProperties)| {
@@ -261,7 +262,7 @@ impl Dimension {
         let own = own.chain(self.collapsed().map(|position| (position, 0.0)));
         let mut sizes: Vec<(usize, f64)> =
             own.chain(self.with_attributes().into_iter().filter_map(sized)).collect();
-        // The sort is stable, so collapsed and filtered-out entries keep their 0.
+        // The sort is stable, so collapsed and filtered-out entries keep their size of 0.
         sizes.sort_by_key(|(position, _)| *position);
         sizes.dedup_by_key(|(position, _)| *position);
         sizes.into_iter()
@@ -281,7 +282,7 @@ impl Dimension {
         self.own.is_some() || self.filters().any(|(header, _)| self.position(header).is_some())
     }
 
-    /// Returns true if a filter hides this row. Actions on the selection skip it.
+    /// Returns true if a filter hides this row. Actions on the selection skip filtered-out rows.
     pub fn is_filtered(&self, line: DimensionKey) -> bool {
         match &self.own {
             Some(own) => own.binary_search(&line).is_ok(),
@@ -530,7 +531,7 @@ mod tests {
         }
 
         #[test]
-        fn positions_match_a_plain_list(
+        fn positions_match_reference_model(
             ids in proptest::collection::vec((any::<bool>(), 0..12u8), 0..30),
             gone in proptest::collection::vec((any::<bool>(), 0..12u8), 0..5),
         ) {

@@ -7,7 +7,8 @@ use shared::limits::SHEET_MERGES_MAX;
 use super::selection::{Direction, Selection};
 use crate::{CellRange, Position};
 
-/// Maximum iterations when expanding a range over merges at its edge. Normal documents need two or three.
+/// Maximum number of iterations when expanding a range to include the merged cells at its edges. Typical
+/// documents need two or three.
 const ROUNDS_MAX: usize = 100;
 
 /// A sheet's merged ranges, which never overlap.
@@ -51,7 +52,7 @@ impl Merges {
         merges
     }
 
-    /// Returns the merges that hide no content. `filled` lists the non-empty cells, sorted by row.
+    /// Returns the merges that do not hide any content. `filled` lists the non-empty cells, sorted by row.
     pub(crate) fn without_hidden_content(&self, filled: &[Position]) -> Merges {
         let mut hides = vec![false; self.ranges.len()];
         // The latest range in each column up to the current row, keyed by first column.
@@ -136,8 +137,8 @@ impl Merges {
         }
     }
 
-    /// Returns the selection after a key press; see [`Selection::move_by`]. Merged cells are crossed in one
-    /// step.
+    /// Returns the selection after a key press; see [`Selection::move_by`]. A merged range counts as a single
+    /// cell.
     pub fn move_selection(
         &self,
         selection: Selection,

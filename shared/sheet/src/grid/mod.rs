@@ -1,10 +1,11 @@
 //! Cells, rows and columns.
 //!
-//! - [`address`]: A1 notation. `range`: cells by position. [`selection`]: the selected cells. `cursor`: a
-//!   selection as other users receive it.
+//! - [`address`]: A1 notation. `range`: cell positions and ranges. [`selection`]: the selected cells.
+//!   `cursor`: a selection in the form sent to other users.
 //! - [`cell`]: cell content. [`cell_map`]: per-cell storage. [`merged`]: merged cells.
 //! - [`dimension`]: the rows or columns of a sheet. `order`: their order. [`outline`]: collapsible groups.
-//! - [`sort_log`]: the stored sorts. `permutation`: their result. `anchor`: the ends of stored ranges.
+//! - [`sort_log`]: the stored sorts. `permutation`: the resulting row order. `anchor`: the endpoints of
+//!   stored ranges.
 //! - `move_log`: the recent moves of rows and columns.
 
 pub mod address;

@@ -1,7 +1,7 @@
-//! Recent row and column moves, which let every replica detect torn ranges. See
-//! `docs/decisions/torn-ranges.md`.
+//! A log of recent row and column moves, which lets every replica detect ranges broken by a concurrent move.
+//! See `docs/decisions/torn-ranges.md`.
 //!
-//! A move is a JSON string in its axis's attributes, under the key `<client>-<clock>/m`.
+//! Each move is stored as a JSON string in the row or column attributes, under the key `<client>-<clock>/m`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,7 +33,8 @@ pub(crate) struct Move<Slot: Ord = DimensionKey> {
     pub(crate) from: (Option<Slot>, Slot),
     /// The neighbors after the move.
     pub(crate) to: (Option<Slot>, Slot),
-    /// True if a slot added at the source may belong with the moved slots or their range.
+    /// True if a slot inserted at the original location may belong to the moved block or to the range that
+    /// contains it.
     pub(crate) strands: bool,
     /// True after an undo, which also swaps `from` and `to`.
     pub(crate) is_undone: bool,
@@ -58,8 +59,8 @@ impl<Slot: Ord> Move<Slot> {
 }
 
 impl Move {
-    /// Returns the endpoints that the mover would have given a range predating the move, or `None` if they
-    /// are unchanged.
+    /// Returns the endpoints that the client making the move would have assigned to a range written before
+    /// the move, or `None` if they are unchanged.
     pub(crate) fn reanchor(
         &self,
         lines: &Dimension,
@@ -78,33 +79,35 @@ impl Move {
             _ if precedes(fixed, self.from.1) => [fixed, self.from.0?],
             _ => [self.from.1, fixed],
         };
-        // Slots moved to an edge of their range stay in it, provided all of them were in it.
+        // Slots that move to the edge of a range remain part of it, provided they were all inside the range
+        // before.
         let stays = is_moved == [false; 2] || moved == self.ends[usize::from(precedes(fixed, self.from.1))];
         let first = if stays && first == self.to.1 { self.ends[0] } else { first };
         let last = if stays && Some(last) == self.to.0 { self.ends[1] } else { last };
         Some([first, last]).filter(|ends| *ends != [one, other] && *ends != [other, one])
     }
 
-    /// Returns the slots added to a list at the source or destination.
+    /// Returns the slots that were added to a list at the source or destination of the move.
     pub(crate) fn added_slots(&self, lines: &Dimension) -> Vec<DimensionKey> {
         let inserted = |(before, after): (Option<DimensionKey>, DimensionKey)| {
             lines.inserted_before(after).take_while(move |slot| Some(*slot) != before).take(INSERTED_MAX)
         };
         let is_marked = |slot: &_| lines.growth_marks.values().any(|marks| marks.contains_key(slot));
         let left_behind = inserted(self.from).chain(Some(self.from.1).filter(is_marked));
-        // A range that grows to one of these also absorbs the moved slots.
+        // A range that is extended to one of these slots also ends up including the moved slots.
         let beyond = inserted((Some(self.ends[1]), self.to.1)).chain([self.to.1]).filter(is_marked);
         left_behind.filter(|_| self.strands).chain(beyond.filter(|_| !self.is_undone)).collect()
     }
 }
 
 impl Dimension {
-    /// Returns the logged moves. Concurrent users can exceed the log's limit, but not by this much.
+    /// Returns the logged moves, up to a hard cap. Concurrent edits can push the log past its normal limit,
+    /// but not as far as the cap.
     pub(crate) fn logged_moves(&self) -> impl Iterator<Item = (&String, &Arc<Move>)> {
         self.moves.iter().take(4 * MOVE_LOG_ENTRIES_MAX)
     }
 
-    /// Returns a range's endpoints after all moves that it `has_missed`.
+    /// Returns a range's endpoints after applying every move for which `has_missed` returns true.
     pub(crate) fn follow_moves(
         &self,
         ends: [DimensionKey; 2],

@@ -28,7 +28,7 @@ type RunPosition = (usize, u32);
 
 impl Order {
     /// Builds an order from distinct keys. `deleted` returns the deleted keys in a range, in order. The first
-    /// `max` of the rest are live.
+    /// `max` non-deleted keys are live.
     pub(crate) fn new<D: Iterator<Item = DimensionKey>>(
         lines: &[Range<DimensionKey>],
         deleted: impl Fn(Range<DimensionKey>) -> D,
@@ -80,7 +80,7 @@ impl Order {
             return None;
         }
         let position = position as u32;
-        // A deleted run and the live run after it start at the same position. Pick the last.
+        // A deleted run and the live run after it start at the same position. Pick the later run.
         let run = self.runs.partition_point(|run| run.before <= position).checked_sub(1)?;
         let run = self.runs.get(run)?;
         Some(run.lines.start + (position - run.before))
@@ -94,7 +94,7 @@ impl Order {
         (!run.deleted && position < self.len()).then_some(position)
     }
 
-    /// Returns the position of the first key, if all are live and contiguous.
+    /// Returns the position of the first key, provided all the keys are live and contiguous.
     pub(crate) fn contiguous_position(&self, lines: Range<DimensionKey>) -> Option<usize> {
         let (run, within) = self.run_position(lines.start)?;
         let run = &self.runs[run];

@@ -6,8 +6,8 @@
 //! |---|---|
 //! | `"<first id>:<last id>/g"` | whether the group is collapsed |
 //!
-//! A row or column inserted into a group therefore joins it. Collapsing a group hides its members for all
-//! users. Individually hidden members stay hidden when it is expanded.
+//! A row or column inserted into a group therefore becomes part of it. Collapsing a group hides its rows or
+//! columns for all users. Any that were hidden individually stay hidden when the group is expanded.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -35,7 +35,7 @@ pub struct OutlineGroup {
 pub(crate) struct Outline {
     /// Each group's first and last key, and whether it is collapsed.
     stored: BTreeMap<(DimensionKey, DimensionKey), bool>,
-    /// The same groups by position, outer before inner.
+    /// The stored groups resolved to positions, with outer groups before inner ones.
     groups: Vec<OutlineGroup>,
     /// Positions inside collapsed groups, in order.
     collapsed: Vec<Range<usize>>,
@@ -68,7 +68,8 @@ impl Outline {
         };
         let mut found: Vec<_> = self.stored.iter().filter_map(span).collect();
         found.sort_unstable();
-        // Groups with the same span are shown as one, collapsed only if all of them are.
+        // Groups with the same span are shown as a single group, which is collapsed only if they are all
+        // collapsed.
         found.dedup_by_key(|(first, last, _)| (*first, *last));
         found.truncate(SHEET_GROUPS_MAX);
         (self.groups, self.collapsed) = (Vec::with_capacity(found.len()), Vec::new());
@@ -98,7 +99,7 @@ impl Outline {
 }
 
 impl Dimension {
-    /// Returns the groups, outer before inner.
+    /// Returns the groups, with outer groups before inner ones.
     pub fn groups(&self) -> &[OutlineGroup] {
         &self.outline.groups
     }
@@ -131,8 +132,9 @@ impl Dimension {
         !self.is_hidden(line) && !self.is_filtered(line)
     }
 
-    /// Returns the group to collapse or expand for a range: an exact match, or else the innermost expanded
-    /// group around its start, or the outermost collapsed group it touches.
+    /// Returns the group to collapse or expand for a range. Prefers an exact match, then the innermost
+    /// expanded group containing the start of the range, then the outermost collapsed group that the range
+    /// touches.
     pub fn group_at(&self, lines: &Range<usize>, collapse: bool) -> Option<OutlineGroup> {
         let others = self.visible_groups().filter(|group| group.collapsed != collapse);
         let mut others: Vec<OutlineGroup> = others.collect();
@@ -143,7 +145,7 @@ impl Dimension {
             others.retain(|group| (group.first..=group.last).contains(&lines.start));
             others.into_iter().max_by_key(|group| group.level)
         } else {
-            // A collapsed group's button is next to the following row or column.
+            // The expand button of a collapsed group is shown next to the row or column after the group.
             others.retain(|group| group.first < lines.end && lines.start <= group.last + 1);
             others.into_iter().min_by_key(|group| group.level)
         }
@@ -165,7 +167,7 @@ impl Dimension {
     }
 }
 
-/// Outline levels, each applying from its position up to the next.
+/// Outline levels by position. Each level applies up to the position of the next entry.
 #[derive(Debug, Default)]
 pub struct Levels(BTreeMap<usize, usize>);
 

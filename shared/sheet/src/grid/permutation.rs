@@ -8,13 +8,14 @@ use foldhash::fast::FixedState;
 
 use super::dimension::DimensionKey;
 
-// With `Eq`, comparing two handles of the same `Arc` takes constant time.
-/// The row in each slot. A row that no sort has displaced is in the slot with its own key.
+// Implementing `Eq` makes comparing two clones of the same `Arc` a constant-time operation.
+/// Maps each slot to the row it contains. A row that has not been moved by a sort is in the slot with the
+/// same key.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Permutation {
-    /// `(slot, row)` of the displaced rows, ascending.
+    /// `(slot, row)` pairs for the displaced rows, in ascending order.
     by_slot: Vec<(DimensionKey, DimensionKey)>,
-    /// `(row, slot)` of the same rows, ascending.
+    /// `(row, slot)` pairs for the displaced rows, in ascending order.
     by_row: Vec<(DimensionKey, DimensionKey)>,
 }
 
@@ -76,8 +77,8 @@ fn look_up(pairs: &[(DimensionKey, DimensionKey)], key: DimensionKey) -> Dimensi
 
 /// The combined result of all sorts in a sheet.
 ///
-/// Cells beside a sorted range stay in their slots while the rows move. In their columns, the row in a
-/// cell's stored key therefore differs from the row that shows the cell.
+/// Cells to the left or right of a sorted range stay in their slots while the rows move. In those columns,
+/// the row in a cell's stored key therefore differs from the row where the cell is displayed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Arrangement {
     pub(crate) rows: Arc<Permutation>,
@@ -91,7 +92,7 @@ impl Arrangement {
         self.columns.get(id).unwrap_or(&self.rows)
     }
 
-    /// Returns the row that shows the cell with this stored key.
+    /// Returns the row where the cell with this stored key is displayed.
     pub(crate) fn display_row(&self, stored: DimensionKey, column: &str) -> DimensionKey {
         self.columns.get(column).map_or(stored, |own| self.rows.row(own.slot(stored)))
     }

@@ -69,7 +69,7 @@ impl CellRange {
         CellRange::between(at, at)
     }
 
-    /// Returns its address, such as `A1:C5`, or `B7` for one cell.
+    /// Returns the address of the range, such as `A1:C5`, or `B7` for a single cell.
     pub fn name(&self) -> String {
         let first = address::cell_name(self.first_row, self.first_col);
         if self.cells() == 1 {
@@ -79,12 +79,12 @@ impl CellRange {
         }
     }
 
-    /// Returns its first and last position on an axis.
+    /// Returns the first and last positions of the range along an axis.
     pub(crate) fn span(self, axis: Axis) -> (usize, usize) {
         if axis == Axis::Row { (self.first_row, self.last_row) } else { (self.first_col, self.last_col) }
     }
 
-    /// Replaces its first and last position on an axis.
+    /// Replaces the first and last positions of the range along an axis.
     pub(crate) fn with_span(self, axis: Axis, (first, last): (usize, usize)) -> CellRange {
         match axis {
             Axis::Row => CellRange { first_row: first, last_row: last, ..self },
@@ -120,7 +120,7 @@ impl CellRange {
             && other.first_col <= self.last_col
     }
 
-    /// Returns the smallest range that contains both.
+    /// Returns the smallest range that contains both ranges.
     pub fn bounding_union(&self, other: &CellRange) -> CellRange {
         CellRange {
             first_row: self.first_row.min(other.first_row),
@@ -130,13 +130,13 @@ impl CellRange {
         }
     }
 
-    /// Returns the positions of its cells, row by row.
+    /// Returns the positions of all cells in the range, row by row.
     pub fn positions(self) -> impl Iterator<Item = Position> {
         (self.first_row..=self.last_row)
             .flat_map(move |row| (self.first_col..=self.last_col).map(move |col| Position { row, col }))
     }
 
-    /// Returns the cells that are not in another range, as up to four ranges.
+    /// Subtracts another range from this one, returning up to four ranges.
     pub fn without(&self, other: &CellRange) -> Vec<CellRange> {
         if !self.overlaps(other) {
             return vec![*self];

@@ -27,7 +27,7 @@ pub enum Direction {
     Right,
 }
 
-/// The whole range, with its first cell active.
+/// Selects the whole range and makes its first cell active.
 impl From<CellRange> for Selection {
     fn from(range: CellRange) -> Selection {
         Selection {
@@ -73,8 +73,8 @@ impl Selection {
         self.rows().contains(&at.row) && self.cols().contains(&at.col)
     }
 
-    /// The selection after a key press. With `extend` (Shift), the corner opposite the active cell moves.
-    /// `size` is the row and column count.
+    /// Returns the selection after a key press. With `extend` (Shift), the corner opposite the active cell
+    /// moves. `size` is the number of rows and columns.
     pub fn move_by(self, direction: Direction, distance: usize, extend: bool, size: Position) -> Selection {
         let from = self.moving_corner(extend);
         let to = (0..distance)
@@ -83,8 +83,9 @@ impl Selection {
         self.move_to(to, extend)
     }
 
-    /// The selection after Ctrl+Arrow, at the edge of a data block. `filled` receives the moving cell and
-    /// returns the sorted non-empty rows of its column, or columns of its row for a horizontal move.
+    /// Returns the selection after Ctrl+Arrow jumps to the edge of a data block. `filled` takes the starting
+    /// cell and returns the non-empty positions in its column (or in its row, for a horizontal move), in
+    /// sorted order.
     pub fn jump_to_edge(
         self,
         direction: Direction,
@@ -122,7 +123,7 @@ impl Selection {
 }
 
 impl Sheet {
-    /// The selection after Ctrl+Arrow, which jumps to the edge of a data block. Rows and columns hidden from
+    /// Returns the selection after Ctrl+Arrow jumps to the edge of a data block. Rows and columns hidden from
     /// the user are ignored.
     pub fn jump(&self, selection: Selection, direction: Direction, extend: bool) -> Selection {
         let down = matches!(direction, Direction::Up | Direction::Down);
@@ -152,8 +153,8 @@ impl Sheet {
     }
 }
 
-/// The end of the data block containing both `from` and the next position. Otherwise the next non-empty
-/// position, or the last of `count`.
+/// Returns the end of the data block if both `from` and the next position are in it. Otherwise returns the
+/// next non-empty position, or the last of the `count` positions.
 fn edge_after(from: usize, count: usize, filled: &[usize]) -> usize {
     let ahead = &filled[filled.partition_point(|line| *line <= from)..];
     let inside = filled.binary_search(&from).is_ok() && ahead.first() == Some(&(from + 1));

@@ -1,4 +1,5 @@
-//! A sheet's sorts, which every replica replays in the same order. See `docs/decisions/sort-log.md`.
+//! The log of sort operations on a sheet, which every replica replays in the same order. See
+//! `docs/decisions/sort-log.md`.
 //!
 //! Entries are JSON strings in the row attributes. A sort's key is `<client>-<clock>/s`. A *hold*, whose key
 //! ends in `/k`, lists moved or deleted slots that concurrent sorts must skip.
@@ -14,33 +15,35 @@ use shared::limits::{SORT_LOG_ENTRIES_MAX, SORT_LOG_WORK_MAX};
 use super::dimension::DimensionKey;
 use super::permutation::{Arrangement, Permutation};
 
-/// Suffix of a sort's key.
+/// Key suffix for sort entries.
 pub const SORT: &str = "/s";
-/// Suffix of a hold's key.
+/// Key suffix for hold entries, which list slots that concurrent sorts must skip.
 pub(crate) const HOLD: &str = "/k";
 
 /// The next sort writes a checkpoint when the log has this many entries.
 const CHECKPOINT_ENTRIES: usize = 32;
-/// Replay cost, in rows visited, that also triggers a checkpoint.
+/// A checkpoint is also written when replaying the log visits this many rows.
 const CHECKPOINT_WORK: usize = 1 << 19;
 
 const _: () = assert!(CHECKPOINT_ENTRIES < SORT_LOG_ENTRIES_MAX && CHECKPOINT_WORK < SORT_LOG_WORK_MAX);
 
-/// A sort or a hold. `Row` is an id in the document, and a key in memory.
+/// A log entry: either a sort, or a hold that excludes slots from concurrent sorts. `Row` is an id in the
+/// document, and a key in memory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LogEntry<Row = DimensionKey> {
-    /// Lamport timestamp that orders the sorts. A hold uses the preceding checkpoint's.
+    /// Lamport timestamp that orders the sorts. Hold entries use the timestamp of the preceding checkpoint.
     pub(crate) time: u32,
-    /// Keys of the entries that the author had seen. A hold lists only sorts.
+    /// Keys of the entries that causally precede this one. Hold entries list only sorts.
     pub(crate) after: BTreeSet<String>,
-    /// True if this sort replaces the entries in `after`. It is replayed first.
+    /// True if this sort is a checkpoint, which replaces the entries in `after` and is replayed first.
     pub(crate) checkpoint: bool,
     /// The affected slots, from top to bottom.
     pub(crate) slots: Vec<Row>,
-    /// The rows for these slots.
+    /// The rows to place in `slots`.
     pub(crate) rows: Vec<Row>,
-    /// Ids of columns that get different stored rows, with those rows. An empty list means `slots`.
+    /// Ids of the columns that use a different order of stored rows, along with that order. An empty row list
+    /// stands for `slots`.
     pub(crate) columns: Vec<(Vec<String>, Vec<Row>)>,
 }
 
@@ -63,14 +66,14 @@ pub(crate) struct SortLog {
     entries: BTreeMap<String, Arc<LogEntry>>,
     /// The replayed sorts, each with the slots that it skipped.
     replayed: Vec<(Arc<LogEntry>, BTreeSet<DimensionKey>)>,
-    /// Rows that the replay visited.
+    /// Number of rows visited during the replay.
     work: usize,
     pub(crate) is_stale: bool,
     pub(crate) arrangement: Arrangement,
 }
 
 impl SortLog {
-    /// Adds or removes an entry. It takes effect with [`Self::replay`].
+    /// Adds or removes an entry. The change takes effect on the next call to [`Self::replay`].
     pub(crate) fn set(&mut self, key: &str, entry: Option<LogEntry>) {
         self.is_stale = true;
         match entry {
@@ -121,7 +124,8 @@ impl SortLog {
         checkpoint.into_iter().chain(sorts).take(SORT_LOG_ENTRIES_MAX).collect()
     }
 
-    /// Groups the columns by their current permutation and by their list in a sort, if they have one.
+    /// Groups the columns by their current permutation and by the row list that the sort specifies for them,
+    /// if any.
     fn groups<'a>(&'a self, sort: &'a LogEntry) -> impl Iterator<Item = (Vec<&'a String>, Option<usize>)> {
         let mut lists: BTreeMap<_, _> = self.arrangement.columns.keys().map(|id| (id, None)).collect();
         for (index, (ids, _)) in sort.columns.iter().enumerate() {
@@ -158,7 +162,8 @@ impl SortLog {
         self.arrangement = Arrangement { rows, columns };
     }
 
-    /// Describes a sort that moves the contents of `sources[i]` to `slots[i]`, except in `pinned` columns.
+    /// Creates the log entry for a sort that moves the contents of `sources[i]` to `slots[i]`, except in
+    /// `pinned` columns.
     pub(crate) fn sort(
         &self,
         slots: &[DimensionKey],
@@ -191,7 +196,7 @@ impl SortLog {
         self.entries.values().map(|entry| entry.time).max().unwrap_or(0)
     }
 
-    /// Describes a hold on these slots.
+    /// Creates a hold entry, which makes concurrent sorts skip these slots.
     pub(crate) fn hold(&self, slots: Vec<DimensionKey>) -> LogEntry {
         let after = self.entries.keys().filter(|key| key.ends_with(SORT)).cloned().collect();
         let time = self.sorts().first().filter(|(_, first)| first.checkpoint).map_or(0, |(_, it)| it.time);
@@ -223,7 +228,8 @@ impl SortLog {
     }
 }
 
-/// Returns true if neither author had seen the other entry. A client has also seen its own undone entries.
+/// Returns true if neither entry causally precedes the other. A client's own earlier entries count as
+/// preceding even if they were undone.
 fn is_concurrent((key, entry): KeyedEntry<'_>, (other_key, other): KeyedEntry<'_>) -> bool {
     key.split('-').next() != other_key.split('-').next()
         && !entry.after.contains(other_key)

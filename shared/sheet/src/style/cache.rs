@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::Style;
 
-/// Maximum number of cached styles. A sheet with more has few duplicates.
+/// Maximum number of cached styles. A sheet with more distinct styles than this has few duplicates anyway.
 const REMEMBERED_MAX: usize = 1_000;
 
 /// Previously parsed styles.

@@ -72,9 +72,9 @@ pub enum Threshold {
 pub struct RuleFormula {
     /// The formula for the first cell, in stored form.
     pub stored: String,
-    /// The cells. A single column if the formula is the same in all columns.
+    /// The cells to evaluate. This is a single column if the formula is the same in all columns.
     pub cells: CellRange,
-    /// True if it yields a scale or bar threshold rather than a condition.
+    /// True if the formula computes a threshold for a color scale or data bar, rather than a condition.
     pub is_number: bool,
 }
 
@@ -117,7 +117,7 @@ pub enum Test {
 pub enum Operand {
     /// A number, a date or a time.
     Number(f64),
-    /// Anything else.
+    /// Any non-numeric value.
     Text(String),
 }
 
@@ -126,7 +126,7 @@ pub enum Operand {
 pub struct StoredRule {
     /// The rule id.
     pub id: Arc<str>,
-    /// Its current range.
+    /// The range that the rule currently applies to.
     pub range: CellRange,
     /// The rule.
     pub rule: Rule,
@@ -145,7 +145,7 @@ pub(crate) struct RuleEntry {
     pub(crate) rule: Rule,
 }
 
-/// The summary of a range's values that rules need.
+/// A summary of the values in a range, used to evaluate rules.
 #[derive(Debug, Default)]
 pub struct RangeValues {
     /// Duplicate values, as normalized strings.
@@ -154,7 +154,7 @@ pub struct RangeValues {
     pub numbers: Vec<f64>,
 }
 
-/// The values of a range, shared by its cells.
+/// A range's value summary, shared by all cells in the range.
 pub type SharedRangeValues = Arc<RangeValues>;
 
 /// Value summaries by rule range.
@@ -239,7 +239,7 @@ impl Rule {
         rule.is_complete().then_some(rule)
     }
 
-    /// Returns the formula for its condition, or for a scale or bar threshold.
+    /// Returns the formula for the rule's condition, or for the threshold of a color scale or data bar.
     pub fn formula(&self) -> Option<&str> {
         match (self.test, &self.values[..]) {
             (Test::Formula | Test::Scale | Test::Bar, [Operand::Text(formula)]) => Some(formula),
@@ -328,7 +328,7 @@ impl RuleEntry {
 }
 
 impl RangeValuesCache {
-    /// Returns a range's value summary. On a cache miss, `find` computes them for all ranges.
+    /// Returns a range's value summary. On a cache miss, `find` computes the summaries for all ranges.
     pub fn get_or_compute(
         &self,
         range: CellRange,
@@ -380,7 +380,7 @@ impl Sheet {
     }
 }
 
-/// A clone recomputes the values.
+/// A clone starts with an empty cache and recomputes the values.
 impl Clone for RangeValuesCache {
     fn clone(&self) -> RangeValuesCache {
         RangeValuesCache::default()
@@ -402,7 +402,8 @@ impl StoredRule {
         self.rule.values.iter().map(text).collect()
     }
 
-    /// Returns the rule's formula, if any. In a long range, cells far past the last content are skipped.
+    /// Returns the rule's formula, if any. In a long range, cells far beyond the last non-empty cell are
+    /// skipped.
     pub fn formula(&self, sheet: &Sheet) -> Option<RuleFormula> {
         let (kept, range) = (self.rule.formula()?, self.range);
         let stored = without_offsets(kept, sheet, Position { row: range.first_row, col: range.first_col });
@@ -424,7 +425,7 @@ impl StoredRule {
         Some(RuleFormula { stored, cells: CellRange { last_row, last_col, ..range }, is_number: false })
     }
 
-    /// Returns true if its formula has the same value in all columns of a row.
+    /// Returns true if the rule's formula has the same value in all columns of a row.
     pub fn is_column_independent(&self) -> bool {
         let [Operand::Text(kept)] = &self.rule.values[..] else { return false };
         let mut is_same = !kept.to_ascii_uppercase().contains("COLUMN(") && !kept.contains('@');
@@ -444,8 +445,9 @@ impl StoredRule {
 /// Prefix of an offset from the range's first cell, used instead of an id in a rule's formula.
 const OFFSET: char = '~';
 
-/// Converts the stored formula of a range's first cell to rule form. Rows without `$`, and the cell's own
-/// column, become offsets from that cell, since ids would follow sorted or deleted rows.
+/// Converts the stored formula of a range's first cell to the form used in rules. Rows without `$`, and the
+/// cell's own column, become offsets from that cell, because ids would stay attached to rows that are sorted
+/// or deleted.
 pub(crate) fn with_offsets(stored: &str, sheet: &Sheet, first: Position) -> String {
     let with_rows = replace_references(stored, |reference| {
         let [one, other] = reference.rows().filter(|_| reference.sheet.is_none())?;

@@ -1,8 +1,8 @@
-//! Random actions by four users on one document. Two have their own replicas, like desktop apps. The other
-//! two share one, like browsers connected to a service. Updates arrive late and in any order.
+//! Random actions by four users on one document. Two users have their own replicas, like desktop apps. The
+//! other two share a replica, like web clients connected to a service. Updates arrive late and in any order.
 //!
 //! - All users eventually converge.
-//! - Undo reverts the entire last action, and no other user's content.
+//! - Undo reverts the entire last action without affecting other users' content.
 //! - A rejected action changes nothing.
 
 use std::collections::BTreeMap;
@@ -48,11 +48,11 @@ enum UserAction {
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// A user acts on one of the sheets, then undoes and redoes it if the flag is true.
+    /// A user performs an action on one of the sheets, then undoes and redoes the action if the flag is true.
     Acts(usize, Index, UserAction, bool),
     /// A replica receives some of its in-flight updates.
     Arrive(usize, Vec<Index>),
-    /// A replica receives another's full state.
+    /// A replica receives the full state of another replica.
     Sync(usize, usize),
 }
 
@@ -458,7 +458,7 @@ fn run_steps(steps: Vec<Step>) {
         let unmerged = Workbook::from_state(&replica.document.document().snapshot().unwrap()).unwrap();
         assert_same(&visible_workbook_state(&unmerged), &first, "it was read without the merge engine");
     }
-    // Restoring a version works for all users, as does restoring the one before that restore.
+    // Restoring a version takes effect for all users, and can be reversed by restoring the preceding version.
     let last = all[0].document.document().snapshot().unwrap();
     for version in [version, last].map(|state| SheetDocument::load(99, &state).unwrap()) {
         let updates = all[1].document.restore(&version).unwrap().updates;
@@ -469,8 +469,8 @@ fn run_steps(steps: Vec<Step>) {
     }
 }
 
-/// Three tests run in parallel: 120 rounds in total, or 10,000 in a deep run. Regular runs use fixed rounds,
-/// so regressions show up immediately. A deep run uses fresh ones.
+/// Three tests run in parallel, with 120 cases in total, or 10,000 in a deep run. Regular runs use fixed
+/// seeds, so regressions show up immediately. A deep run uses random seeds.
 fn config(seed: u64) -> ProptestConfig {
     ProptestConfig {
         cases: cases(40, 3_334),

@@ -1,4 +1,4 @@
-//! Tests conflicts between moves and ranges that the mover had not seen.
+//! Tests conflicts between row or column moves and concurrently written ranges.
 
 use shared::limits::MOVE_LOG_ENTRIES_MAX;
 
@@ -8,7 +8,7 @@ use crate::conflict::ConflictSide;
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
 
-/// Syncs the users and returns the conflicts that they and a new replica all see.
+/// Syncs the users and returns the conflicts, which must be the same for every user and for a new replica.
 fn conflicts(all: &mut [SheetDocument]) -> Vec<String> {
     sync_all(all);
     let newcomer = SheetDocument::load(9, &all[0].document().snapshot().unwrap()).unwrap();

@@ -71,7 +71,7 @@ fn running_total_can_be_filled_down_during_a_sort() {
     all[1].autofill(FIRST_SHEET, range(0, 1, 0, 1), range(0, 1, 2, 1), true).unwrap();
     assert_eq!(column(&mut all, 1), "=SUM(A$1:A1),=SUM(A$1:A2),=SUM(A$1:A3),");
 
-    // Elsewhere, the formula no longer depends on its old row.
+    // Once it is moved to another cell, the formula no longer depends on its old row.
     let cut = all[0].cut(FIRST_SHEET, range(1, 1, 1, 1)).unwrap();
     all[0].paste(FIRST_SHEET, range(3, 2, 3, 2), &cut).unwrap();
     sort(&mut all[0], 1, [1, 2, 0]);
@@ -117,7 +117,7 @@ fn running_totals_and_moving_averages_do_not_grow_with_a_table() {
 }
 
 #[test]
-fn untagged_table_grows_for_concurrent_users() {
+fn untagged_table_grows_under_concurrent_edits() {
     let mut all = users_with("price\t\t=SUM(A2:A3)\n10\n20");
     let (names, stored) = (all[0].names.clone(), r#"=TABLE(⟦s0!$r0:$c0,$r2:$c0⟧,FALSE,"","")"#);
     all[0]
@@ -153,7 +153,7 @@ fn formula_added_to_a_table_does_not_reference_its_own_row() {
 }
 
 #[test]
-fn ranges_of_one_formula_keep_the_same_height() {
+fn ranges_in_a_formula_stay_equal_in_height() {
     let mut all =
         users_with_table("a\tb\t\t=SUMPRODUCT(A2:A3,F2:F3)\n1\t1\t\t=SUMPRODUCT(A2:A3,B2:B3)\n2\t2");
     all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();

@@ -6,7 +6,7 @@
 
 use rustidocs_document::guard::*;
 use rustidocs_document::update::wrap::{WrapExceptions, wrap};
-use rustidocs_document::update::{BadUpdate, Update, UpdateLimits};
+use rustidocs_document::update::{Update, UpdateLimits, UpdateValidationError};
 use rustidocs_document::{DocumentKind, TextDocument, text};
 use rustidocs_runtime::testing::cases;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
@@ -260,7 +260,7 @@ impl Receivers {
     }
 
     /// Applies an update to the service, and relays it as a room does.
-    fn relay(&mut self, update: &[u8], context: &str) -> Result<ApplyOutcome, BadUpdate> {
+    fn relay(&mut self, update: &[u8], context: &str) -> Result<ApplyOutcome, UpdateValidationError> {
         let relayed = if self.service.pending_updates().next().is_some() {
             let (applied, news) = self.service.apply_with_delta(update)?;
             (applied, news)
@@ -274,7 +274,7 @@ impl Receivers {
             (_, None) => Some(update),
         };
         if let Some(heard) = heard {
-            // This client has no guard, but reads everything Yjs can.
+            // This client does not validate updates, but can read everything that Yjs can.
             let walked = Update::parse(heard, UpdateLimits::DOCUMENT).expect(context);
             let wrapped = wrap(&walked, heard, &WrapExceptions::default());
             let heard = yrs::Update::decode_v1(wrapped.as_deref().unwrap_or(heard)).expect(context);

@@ -2,8 +2,8 @@
 //! every interleaving.
 //!
 //! The other model tracks one shard's full log, with fixed voters. This one has three shards, each with a
-//! primary and a replica. It reduces their logs to the one fact that matters for a vote: does the new primary
-//! lack a saved write? Only the first shard saves, but all three hold elections.
+//! primary and a replica. It reduces their logs to the one fact that matters for a vote: whether the new
+//! primary is missing a saved write. Only the first shard saves writes, but all three hold elections.
 //!
 //! - [`state`]: the state of the nodes. [`rules`]: the steps, with their conditions and effects.
 
@@ -24,7 +24,7 @@ pub struct ShardVotes {
     pub changes: u8,
     /// Number of times that a primary steps down.
     pub resigns: u8,
-    /// Whether the model includes leases, which let a primary reply on its own.
+    /// Whether the model includes leases, which let a primary reply without contacting other nodes.
     pub lease: bool,
     /// The injected fault, if any.
     pub fault: Option<ElectionFault>,
@@ -33,14 +33,14 @@ pub struct ShardVotes {
 /// An omitted rule. The checker must find the resulting violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionFault {
-    /// A vote does not include what the voter knows of other shards. A new primary only knows what it knew as
-    /// a replica.
+    /// A vote omits the voter's election state for other shards, so a new primary has only the state it had
+    /// as a replica.
     VotesSayNothing,
     /// A primary relies on a voter despite having voted for that voter's successor.
     CountsOnTheDeposed,
     /// A candidate counts two votes even though one voter has voted for the other's successor.
     CountsVotesOfTheDeposed,
-    /// A node forgets a vote when the candidacy has ended, even if the candidate was elected.
+    /// A node discards its record of a vote when the election ends, even if the candidate won.
     ForgetsWhoWon,
 }
 
@@ -50,15 +50,15 @@ impl ShardVotes {
     }
 }
 
-/// Only a copy with all saved writes is elected. Nothing is saved in an old term.
+/// A node can be elected only if it has all saved writes. No write is saved in an old term.
 pub const KEPT: &str = "a primary has all saved writes";
-/// At most one copy per shard can reply on its own.
+/// At most one node per shard can serve requests under a lease.
 pub const ALONE: &str = "only one copy replies without a quorum";
-/// At most one copy of a shard is elected in an epoch.
+/// At most one node in a shard is elected in an epoch.
 pub const ONE: &str = "one primary per epoch";
 /// Goal: a new primary inherited its shard's vote and used it to elect a candidate.
 pub const SUCCESSOR_VOTES: &str = "a successor votes";
-/// Goal: a candidate was elected after an earlier vote for another candidate failed.
+/// Goal: a candidate was elected after an earlier vote went to a candidate that lost.
 pub const AFTER_VAIN_VOTE: &str = "an election follows an unsuccessful vote";
 
 impl Model for ShardVotes {

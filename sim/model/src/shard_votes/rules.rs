@@ -8,7 +8,7 @@ use super::{ElectionFault, ShardVotes, has_vote, others};
 /// A step. Nodes 0, 1 and 2 are the initial primaries, and 3, 4 and 5 their replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ElectionAction {
-    /// A copy becomes a candidate in this epoch.
+    /// A node becomes a candidate in this epoch.
     BecomeCandidate(usize, u8),
     /// A candidate gives up because its primary is reachable again or it has crashed.
     GiveUp(usize),
@@ -16,23 +16,24 @@ pub enum ElectionAction {
     Vote(usize, usize),
     /// A candidate becomes primary.
     Win(usize),
-    /// A primary learns who won the given shard and epoch.
+    /// A primary learns who won the election for the given shard and epoch.
     Hear(usize, usize, usize),
-    /// A primary learns that a candidate it knows of was not elected.
+    /// A primary learns that a known candidate was not elected.
     Withdraw(usize, usize),
     /// A primary steps down.
     Resign(usize),
     /// The first shard's primary proposes an in-sync set, with or without its replica.
     Propose(usize, bool),
-    /// A primary records this set.
+    /// A primary records the proposed in-sync set.
     Record(usize, usize),
-    /// The set is committed.
+    /// The proposed in-sync set is committed.
     Commit(usize),
-    /// The primary reports a write as saved that no other copy has.
+    /// The primary reports a write as saved without replicating it.
     SaveAlone(usize),
-    /// A primary promises a node in the first shard not to vote for any other there.
+    /// A primary grants a lease to a node in the first shard, and will not vote for any other node in that
+    /// shard.
     Promise(usize, usize),
-    /// The promise expires.
+    /// The lease expires.
     RunOut(usize),
 }
 
@@ -43,7 +44,7 @@ pub(super) fn enabled_actions(model: &ShardVotes, state: &ElectionState, actions
             && node.candidate_epoch == 0
             && state.candidacies < model.candidacies
         {
-            // It may or may not have seen the other nodes' epochs.
+            // The candidate may or may not have received the other nodes' epochs.
             let highest = state.nodes.iter().map(|node| node.epoch).max().unwrap_or(0);
             actions.push(ElectionAction::BecomeCandidate(at, highest + 1));
             actions.extend(
@@ -131,14 +132,14 @@ fn primary_actions(model: &ShardVotes, state: &ElectionState, at: usize, actions
     }
 }
 
-/// Returns true if a primary relies on a voter's records and promises. It does not if that voter may have a
-/// successor.
+/// Returns true if a primary can rely on the sets recorded and leases granted by a voter. This is false if
+/// the voter may have been replaced.
 fn relies_on(model: &ShardVotes, state: &ElectionState, at: usize, voter: usize) -> bool {
     let least = state.nodes[at].elections[shard_of(voter)].least_term();
     model.has_fault(ElectionFault::CountsOnTheDeposed) || state.nodes[voter].term >= least
 }
 
-/// Returns true if a copy in the first shard can reply on its own.
+/// Returns true if a node in the first shard holds a lease, so it can reply without contacting other nodes.
 pub(super) fn has_lease(model: &ShardVotes, state: &ElectionState, at: usize) -> bool {
     state.nodes[at].role == ShardRole::Serves
         && others(0).any(|voter| state.nodes[voter].promised == bit(at) && relies_on(model, state, at, voter))
@@ -156,8 +157,8 @@ fn can_vote(state: &ElectionState, voter: usize, candidate: usize) -> bool {
         && !(first && node.promised != 0 && node.promised != bit(candidate))
 }
 
-/// The votes that elect a candidate. Both other shards must have voted, and neither voter may know of a
-/// possible successor to the other.
+/// Returns the votes that elect a candidate. Both other shards must have voted, and neither vote may indicate
+/// that the other voter might have been replaced.
 fn electors(model: &ShardVotes, candidate: &ModelNode, shard: usize) -> Option<[Vote; 2]> {
     let [one, other] = [1, 2].map(|step| (shard + step) % SHARDS);
     let votes = [candidate.votes[one]?, candidate.votes[other]?];
@@ -231,7 +232,7 @@ fn vote(state: &mut ElectionState, voter: usize, candidate: usize) {
     state.nodes[candidate].votes[shard_of(voter)] = Some(vote);
 }
 
-/// Promotes a candidate to primary. It also inherits its voters' knowledge.
+/// Promotes a candidate to primary, merging in the election state and recorded in-sync sets from its votes.
 fn win(model: &ShardVotes, state: &mut ElectionState, at: usize) {
     let shard = shard_of(at);
     let Some(votes) = electors(model, &state.nodes[at], shard) else { return };

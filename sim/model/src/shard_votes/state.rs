@@ -13,12 +13,12 @@ pub fn shard_of(node: usize) -> usize {
     node % SHARDS
 }
 
-/// A node's bit in a set of copies, determined by its index in its shard.
+/// A node's bit in a per-shard bit set, determined by the node's index in its shard.
 pub(crate) fn bit(node: usize) -> u8 {
     1 << (node / SHARDS)
 }
 
-/// The other copy of a node's shard.
+/// The other node in the same shard.
 pub(crate) fn other_copy(node: usize) -> usize {
     (node + SHARDS) % NODES
 }
@@ -28,7 +28,7 @@ pub(crate) fn other_copy(node: usize) -> usize {
 pub enum ShardRole {
     /// A serving primary.
     Serves,
-    /// A primary that has stepped down. Its shard still votes through it.
+    /// A primary that has stepped down, but still casts its shard's vote.
     Resigned,
     /// A replica.
     Follows,
@@ -39,8 +39,8 @@ pub enum ShardRole {
 pub struct Elections {
     /// The newest term that the node has seen.
     pub term: u8,
-    /// For each copy, the epoch of a vote whose outcome is unknown. Covers the node's own votes and those
-    /// reported by others.
+    /// For each node in the shard, the epoch of a vote whose outcome is unknown. Includes both this node's
+    /// votes and votes reported by other nodes.
     pub votes: [u8; 2],
 }
 
@@ -70,7 +70,7 @@ pub struct InSyncSet {
     pub term: u8,
     /// The version of the set within this term.
     pub version: u8,
-    /// The copies in the set, one bit each.
+    /// The nodes in the set, one bit each.
     pub copies: u8,
 }
 
@@ -88,28 +88,27 @@ pub struct Vote {
 /// A node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ModelNode {
-    /// Its role.
+    /// The node's role in its shard.
     pub role: ShardRole,
-    /// The term in which it was last elected.
+    /// The term in which the node was last elected.
     pub term: u8,
-    /// The highest epoch it has seen.
+    /// The highest epoch known to the node.
     pub epoch: u8,
-    /// The epoch of its last vote.
+    /// The epoch of the node's last vote.
     pub last_vote: u8,
-    /// The epoch in which it is a candidate, or 0 if none.
+    /// The epoch in which the node is a candidate, or 0 if it is not a candidate.
     pub candidate_epoch: u8,
     /// Votes received, per shard.
     pub votes: [Option<Vote>; SHARDS],
-    /// Its view of each shard's elections.
+    /// The node's view of each shard's elections.
     pub elections: [Elections; SHARDS],
-    /// The newest in-sync set that it has recorded. For a primary of the first shard, the newest that it has
-    /// proposed.
+    /// The newest in-sync set that the node has recorded or, for a primary of the first shard, proposed.
     pub recorded: InSyncSet,
-    /// For such a primary: the copies that it waits for, in addition to those in the pending set.
+    /// The nodes that a primary of the first shard waits for, in addition to the members of the pending set.
     pub waits_for: u8,
     /// The nodes that have recorded the pending set, one bit each.
     pub recorded_by: u8,
-    /// The copy of the first shard that it has promised its vote to, as a bit.
+    /// The node in the first shard that holds a lease from this node, as a bit mask.
     pub promised: u8,
 }
 
@@ -118,9 +117,9 @@ pub struct ModelNode {
 pub struct ElectionState {
     /// The nodes.
     pub nodes: [ModelNode; NODES],
-    /// The copies that were elected, for each shard and epoch, one bit each.
+    /// The nodes that were elected, for each shard and epoch, one bit each.
     pub elected: [[u8; EPOCHS_MAX + 1]; SHARDS],
-    /// The copies of the first shard that lack a saved write, one bit each.
+    /// The nodes in the first shard that lack a saved write, one bit each.
     pub lacks: u8,
     /// Number of candidacies so far.
     pub candidacies: u8,
@@ -130,13 +129,13 @@ pub struct ElectionState {
     pub resigns: u8,
     /// True if a saved write was lost.
     pub lost: bool,
-    /// True if two copies of a shard were elected in one epoch.
+    /// True if two nodes in a shard were elected in one epoch.
     pub elected_twice: bool,
     /// True if an elected primary has voted.
     pub successor_voted: bool,
     /// True if a voter has learned that its candidate was not elected.
     pub withdrawn: bool,
-    /// True if a candidate was elected after that.
+    /// True if a candidate was elected after a vote for a losing candidate was withdrawn.
     pub elected_after_vain_vote: bool,
 }
 

@@ -10,7 +10,7 @@ const THREE: Config = Config { copies: 3, isr_changes: 1, ..TWO };
 const HISTORIES: Config = Config { restart: RestartPolicy::NewHistory, epochs: 5, ..TWO };
 
 #[test]
-fn invariants_hold_for_two_copies_with_crashes() {
+fn invariants_hold_for_two_node_shard_with_crashes() {
     let config = Config { crashes: 2, candidacies: 3, ..TWO };
     assert_holds(
         "two copies, two crashes",
@@ -27,7 +27,7 @@ fn invariants_hold_for_two_copies_with_crashes() {
 }
 
 #[test]
-fn invariants_hold_for_two_copies_with_three_writes() {
+fn invariants_hold_for_two_node_shard_with_three_writes() {
     let config = Config { writes: 3, crashes: 1, ..TWO };
     assert_holds(
         "two copies, three writes, a crash",
@@ -37,13 +37,13 @@ fn invariants_hold_for_two_copies_with_three_writes() {
 }
 
 #[test]
-fn invariants_hold_for_two_copies_with_five_epochs() {
+fn invariants_hold_for_two_node_shard_with_five_epochs() {
     let config = Config { writes: 1, epochs: 5, candidacies: 5, ..TWO };
     assert_holds("two copies, five epochs", config, &[goals::FAILOVER, goals::REENTRY, goals::REJOIN]);
 }
 
 #[test]
-fn invariants_hold_for_three_copies() {
+fn invariants_hold_for_three_node_shard() {
     assert_holds(
         "three copies",
         THREE,
@@ -52,7 +52,7 @@ fn invariants_hold_for_three_copies() {
 }
 
 #[test]
-fn invariants_hold_for_three_copies_with_in_sync_set_changes() {
+fn invariants_hold_for_three_node_shard_with_in_sync_set_changes() {
     let config = Config { writes: 1, isr_changes: 3, candidacies: 1, ..THREE };
     assert_holds(
         "three copies, three changes of the in-sync set",
@@ -62,7 +62,7 @@ fn invariants_hold_for_three_copies_with_in_sync_set_changes() {
 }
 
 #[test]
-fn invariants_hold_for_three_copies_with_a_crash() {
+fn invariants_hold_for_three_node_shard_with_a_crash() {
     let config = Config { writes: 1, crashes: 1, ..THREE };
     assert_holds(
         "three copies, a crash",
@@ -72,7 +72,7 @@ fn invariants_hold_for_three_copies_with_a_crash() {
 }
 
 #[test]
-fn invariants_hold_when_a_copy_restarts_empty() {
+fn invariants_hold_when_a_node_restarts_empty() {
     let config = Config { empties: 1, candidacies: 3, ..TWO };
     assert_holds(
         "two copies, one comes back empty",
@@ -82,7 +82,7 @@ fn invariants_hold_when_a_copy_restarts_empty() {
 }
 
 #[test]
-fn invariants_hold_when_one_of_three_copies_restarts_empty() {
+fn invariants_hold_when_one_of_three_nodes_restarts_empty() {
     let config = Config { writes: 1, empties: 1, ..THREE };
     assert_holds("three copies, one comes back empty", config, &[goals::EMPTY_PRIMARY, goals::SHRINK]);
 }
@@ -116,7 +116,7 @@ fn restarted_primary_can_resume_with_a_new_history() {
 }
 
 #[test]
-fn invariants_hold_for_three_copies_with_new_histories() {
+fn invariants_hold_for_three_node_shard_with_new_histories() {
     let config = Config { copies: 3, writes: 1, crashes: 1, isr_changes: 1, ..HISTORIES };
     assert_holds("three copies, a crash, new histories", config, &[goals::FAILOVER]);
 }
@@ -147,7 +147,7 @@ mod deep {
     const THREE: Config = Config { copies: 3, ..TWO };
 
     #[test]
-    fn invariants_hold_for_three_copies_with_a_crash() {
+    fn invariants_hold_for_three_node_shard_with_a_crash() {
         assert_holds(
             "deep: three copies, a crash",
             Config { crashes: 1, ..THREE },
@@ -156,7 +156,7 @@ mod deep {
     }
 
     #[test]
-    fn invariants_hold_when_one_of_three_copies_restarts_empty() {
+    fn invariants_hold_when_one_of_three_nodes_restarts_empty() {
         let config = Config { writes: 1, empties: 1, ..THREE };
         assert_holds(
             "deep: three copies, one comes back empty",

@@ -27,7 +27,7 @@ fn invariants_hold_when_voters_are_replaced_during_leases() {
 
 #[test]
 #[cfg(feature = "deep")]
-fn deep_holds_when_voters_are_replaced() {
+fn invariants_hold_with_wider_bounds_when_voters_are_replaced() {
     let model = ShardVotes { changes: 2, resigns: 1, ..THREE_SHARDS };
     assert_holds("three shards, two candidacies, two changes", model, &[SUCCESSOR_VOTES, AFTER_VAIN_VOTE]);
 }

@@ -1,5 +1,5 @@
-//! After all repairs, every copy of the document is identical: in the desktop apps, the services, the stored
-//! state plus log, and the snapshot.
+//! After all faults are repaired, every copy of the document is identical: in the desktop apps, the services,
+//! the stored state plus log, and the snapshot.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -71,7 +71,8 @@ pub(crate) async fn check(world: &Rc<World>) -> Option<String> {
     }
 }
 
-/// Makes the script write while no user is typing. All copies must then match what it wrote.
+/// Has the script overwrite the document while no user is typing. All copies of the document must then match
+/// the written text.
 pub(crate) async fn check_set(world: &Rc<World>) {
     let Some(written) = Script::new(Rc::clone(world)).update_markers(0).await else { return };
     if let Some(text) = check(world).await.filter(|text| *text != written) {

@@ -1,8 +1,8 @@
 //! Without faults, every word promptly reaches every desktop app, even if nothing is typed after it.
 //!
-//! A lost message is detected when its author's next one arrives, so only the loss of an author's last
-//! message can go undetected. Here every message is the last: each author types one word, then waits until
-//! every app shows all of them.
+//! A lost message is detected when the next message from the same author arrives, so only the loss of an
+//! author's last message can go undetected. This check exercises that case: each author types one word, then
+//! waits until every app shows all the words.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -45,7 +45,7 @@ pub(crate) async fn check(world: &Rc<World>) -> bool {
     true
 }
 
-/// Returns true if every author has typed this round's word and all apps show them all.
+/// Returns true if every author has typed this round's word and every app shows all of those words.
 fn is_round_visible(world: &World) -> bool {
     let round = world.round.get();
     world.desks.iter().all(|desk| {

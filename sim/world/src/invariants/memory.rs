@@ -1,5 +1,5 @@
-//! After all repairs and replies, no process leaks data. Queues are empty, and maps only have entries for
-//! things that still exist.
+//! Checks that no process leaks memory once all faults are repaired and all requests are answered. Queues
+//! must be empty, and maps must not contain stale entries.
 //!
 //! A run is too short to hit a multi-megabyte limit, but data leaked on every run would hit it within a day.
 
@@ -16,8 +16,8 @@ use crate::world::{DESKS, NODES, World};
 const TIMEOUT: Duration = Duration::from_secs(40);
 const LOOK: Duration = Duration::from_millis(100);
 
-/// Maximum entries that an idle process may hold. Unlisted counts are per node and may have one entry for
-/// each.
+/// Maximum number of entries that an idle process may hold, by counter name. Counters that are not listed may
+/// have one entry per node.
 const AT_REST: [(&str, usize); 20] = [
     // Without TCP keepalive, a node never notices a client that lost power or disconnected during a
     // partition. Each of the roughly 40 clients may therefore have a second connection.
@@ -25,7 +25,7 @@ const AT_REST: [(&str, usize); 20] = [
     ("blocked clients", 0),
     ("bytes queued for a subscriber", 0),
     ("links", 4 * NODES),
-    // A ping that was just sent.
+    // Allow for a ping that was just sent.
     ("bytes queued for a node", 64 * 1024),
     ("unwritten bytes", 64 * 1024),
     ("slot migrations", TRANSFERS_SHOWN_MAX),

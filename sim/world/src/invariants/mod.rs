@@ -1,8 +1,8 @@
-//! Invariants. Some must always hold, others only after all repairs.
+//! Invariants. Some must hold at all times, and the rest only after all faults are repaired.
 //!
 //! # Layout
 //!
-//! - [`saved`]: every saved write is in every copy. Nothing is fabricated or duplicated.
+//! - [`saved`]: every saved write is on every node of its shard. Nothing is fabricated or duplicated.
 //! - [`convergence`]: all copies of the document are the same.
 //! - [`lag`]: every word promptly reaches every app, even if nothing is typed after it.
 //! - [`authors`]: every saved word is in the document, none is fabricated, and each author's words are in
@@ -28,7 +28,7 @@ use std::rc::Rc;
 use crate::globals;
 use crate::world::World;
 
-/// Checks the invariants that must hold after all repairs.
+/// Checks the invariants that must hold after all faults are repaired.
 pub(crate) async fn check(world: &Rc<World>) {
     saved::check(world).await;
     globals::check(world).await;

@@ -14,9 +14,10 @@ use crate::world::World;
 #[derive(Debug, Default)]
 pub(crate) struct Writers {
     seen: BTreeMap<(String, u64), String>,
-    /// For each shard, the highest term in which a node may have replied on its own.
+    /// For each shard, the highest term in which a node may have served requests under a lease.
     highest: BTreeMap<String, u64>,
-    /// The slots that each node served alone when it was last checked, and the time of that check.
+    /// The slots that each node was serving under a lease when it was last checked, and the time of that
+    /// check.
     served: BTreeMap<String, (Duration, SlotSet)>,
 }
 
@@ -52,8 +53,8 @@ impl Writers {
         }
     }
 
-    /// Checks a node's slots. Nodes are checked in turn. A node that serves a slot in two consecutive checks
-    /// also served it in between, so no other node may have.
+    /// Checks a node's slots. Nodes are checked in turn. If a node serves a slot in two consecutive checks,
+    /// it also served the slot in between, so no other node may have served it during that time.
     fn check_slots(&mut self, world: &World, node: &str, now: SlotSet) {
         // Use simulation time, because machine clocks differ.
         let (at, before) = (trace::now(), self.served.remove(node));
@@ -73,7 +74,7 @@ impl Writers {
     }
 }
 
-/// The slots that a primary with a lease serves on its own, excluding those migrating away.
+/// The slots that a primary serves under its lease, excluding slots that are migrating to another node.
 fn served_slots(engine: &Engine) -> SlotSet {
     let topology = engine.topology();
     if engine.active_primary().is_none() || topology.me().primary.is_some() {

@@ -1,5 +1,5 @@
-//! After all repairs, every saved write is in every copy. Nothing is fabricated or duplicated, and each
-//! author's writes are in order.
+//! After all faults are repaired, every saved write is on every node of its shard. Nothing is fabricated or
+//! duplicated, and each author's writes are in order.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;

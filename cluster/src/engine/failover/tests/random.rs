@@ -1,5 +1,5 @@
-//! Random fault injection. No saved write is ever lost, and once the faults stop, every shard serves and its
-//! copies converge.
+//! Random fault injection. Checks that no saved write is ever lost and that, once the faults stop, every
+//! shard becomes available and its nodes converge.
 
 use proptest::prelude::*;
 use rustidocs_runtime::testing::cases;
@@ -38,7 +38,7 @@ fn disruptions() -> impl Strategy<Value = Vec<(usize, Disruption, u64)>> {
 fn inject(shards: &mut Shards, node: usize, trouble: Disruption, wiped: &mut Vec<usize>) {
     match trouble {
         Disruption::Crash => shards.crash(node),
-        // Wiping the last in-sync copy would lose data, and counts as more than a single fault.
+        // Wiping the last in-sync node would lose data, and counts as more than a single fault.
         Disruption::Wipe if shards.copies_in_sync(node) > 1 && !wiped.contains(&(node % shards.count)) => {
             wiped.push(node % shards.count);
             shards.wipe(node);
@@ -100,12 +100,12 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(10, 200), ..ProptestConfig::default() })]
 
     #[test]
-    fn two_copies_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+    fn two_node_shards_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
         assert_survives(1, seed, &troubles);
     }
 
     #[test]
-    fn three_copies_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+    fn three_node_shards_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
         assert_survives(2, seed, &troubles);
     }
 }
@@ -115,13 +115,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(4, 80), ..ProptestConfig::default() })]
 
     #[test]
-    fn five_shards_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+    fn five_shard_cluster_loses_no_saved_writes(seed: u64, troubles in disruptions()) {
         run_with_disruptions(Shards::with_count(5, 1, seed), seed, &troubles);
     }
 }
 
-/// Two candidates got one vote each, in an epoch above the primary's, and neither won. No voter would then
-/// grant the primary a promise.
+/// Regression test: two candidates received one vote each in an epoch higher than the primary's, and neither
+/// won. After that, no voter would grant the primary a lease.
 #[test]
 fn split_vote_does_not_leave_primary_without_voters() {
     use Disruption::{Block, Calm, Force, HandOver, Silence, Stall, Wipe};
@@ -150,8 +150,9 @@ fn voters_notify_replica_that_it_is_in_sync() {
     assert_survives(1, 10_890_187_948_589_909_665, &[(0, Disruption::Wipe, 508)]);
 }
 
-/// A replica was elected after its primary had handed off slots. It had seen heartbeats without those slots
-/// but not the transfer, so it owned them unknowingly.
+/// Regression test: a replica was elected after its primary had handed off slots. The replica had received
+/// heartbeats that omitted the slots, but not the transfer record, so it did not detect that it still owned
+/// them.
 #[test]
 fn elected_replica_owns_slots_from_a_transfer_it_missed() {
     use Disruption::{Calm, Crash, Force, Move, Silence, Stall};
@@ -186,18 +187,19 @@ fn writes_copied_by_aborted_transfer_do_not_count_as_saved() {
     assert_survives(1, 28_851_628_858_222_025, &troubles);
 }
 
-/// When queried about slots it had never taken, a node replied with a former owner that it thought still had
-/// them.
+/// Regression test: when queried about slots that it had never accepted, a node replied with an outdated
+/// owner.
 #[test]
-fn target_reports_untaken_slots_regardless_of_presumed_owner() {
+fn target_reports_unaccepted_transfer_despite_stale_owner() {
     use Disruption::{Crash, Move, Silence};
     let troubles =
         [(3, Move(0), 2_949), (2, Crash, 81), (6, Move(5), 838), (4, Silence, 1_352), (1, Move(4), 271)];
     assert_survives(2, 482, &troubles);
 }
 
-/// A primary and then its successor voted for a candidate in the same epoch. The candidate counted that vote
-/// twice and became primary, while the old primary held a promise from the only other voter.
+/// Regression test: a primary and its successor both voted for a candidate in the same epoch. The candidate
+/// counted that shard's vote twice and became primary, while the old primary still held a lease from the only
+/// other voter.
 #[test]
 fn shard_vote_counts_once_across_primary_change() {
     use Disruption::{Calm, Crash, Silence, Stall, Wipe};
@@ -216,8 +218,8 @@ fn shard_vote_counts_once_across_primary_change() {
     assert_survives(1, 2_537_016_398_951_294_419, &troubles);
 }
 
-/// Copies in two shards became candidates simultaneously. The node that voted for both could not be counted
-/// with either old primary, so both elections kept failing.
+/// Regression test: replicas in two shards became candidates simultaneously. The node that voted for both
+/// could not form a quorum with either old primary, so both elections kept failing.
 #[test]
 fn concurrent_elections_in_two_shards_do_not_livelock() {
     use Disruption::{Crash, Silence, Stall};

@@ -7,9 +7,9 @@ use super::shards::Shards;
 use crate::engine::tests::traffic::Traffic;
 
 const SEED: u64 = 1;
-/// The primary to kill. Node 0 is special, because it met all the others.
+/// The primary to kill. Node 0 is not representative, because it sent MEET to every other node.
 const VICTIM: usize = 1;
-/// Time to keep counting messages after all nodes know the new primary, in milliseconds.
+/// How long to keep counting messages after the new primary has been announced to all nodes, in milliseconds.
 const AFTERMATH_MS: u64 = 1_000;
 
 #[test]
@@ -36,12 +36,13 @@ fn measure_all(timeout_ms: u64) {
 struct Measurement {
     nodes: u64,
     timeout_ms: u64,
-    /// Time from the first MEET until all nodes know each other and all replicas are in sync.
+    /// Time from the first MEET until all nodes have discovered each other and all replicas are in sync.
     forming_ms: u64,
     forming: Traffic,
     /// Idle traffic over one node timeout.
     rest: Traffic,
-    /// Time from the kill until the replica serves with a lease, and all nodes know that it has the slots.
+    /// Time from killing the primary until its replica is serving under a lease and all nodes list that
+    /// replica as the slot owner.
     failover_ms: u64,
     failover: Traffic,
 }
@@ -109,7 +110,7 @@ fn measure_phase(shards: &mut Shards, phase: impl FnOnce(&mut Shards)) -> (u64, 
     (shards.network.now - start, shards.network.traffic.take().unwrap())
 }
 
-/// Kills a primary, and runs until its replica serves and all nodes know it.
+/// Kills a primary, then runs until its replica has taken over and all nodes have registered the change.
 fn fail_over(shards: &mut Shards, timeout_ms: u64) {
     let successor = VICTIM + shards.count;
     shards.network.silent[VICTIM] = true;

@@ -52,7 +52,7 @@ fn lower_priority_number_breaks_election_tie() {
         let mut shards = Shards::new(2, seed);
         shards.network.configure(first, |settings| settings.replica_priority = 10);
         shards.save(0, 5);
-        // Both replicas are caught up and know each other's priority.
+        // Both replicas are caught up and have exchanged priorities.
         shards.run(5_000);
         shards.network.silent[0] = true;
         let shard = shards.shard(3);
@@ -148,7 +148,7 @@ fn handover_and_forced_failover_replace_live_primary() {
     for (mode, from, to) in
         [(FailoverMode::HandOver, 0, 3), (FailoverMode::Force, 3, 0), (FailoverMode::HandOver, 0, 3)]
     {
-        // The primary counts the replica as in sync a moment before the replica knows it.
+        // The primary marks the replica as in sync shortly before the replica is notified.
         let heard = |shards: &Shards| shards.network.engines[to].is_electable();
         assert!(shards.run_until(1_000, heard), "{}", shards.dump_state());
         shards.network.execute(to, |engine, now, rng| engine.fail_over(mode, now, rng)).unwrap();
@@ -180,7 +180,8 @@ fn resigned_primary_is_reelected_if_its_successor_fails() {
             .unwrap();
         let elected = |shards: &Shards| shards.network.engines[3].is_active_primary();
         assert!(shards.run_until(5_000, elected), "seed {seed}: {}", shards.dump_state());
-        // It goes silent before the others learn its in-sync set and migrating slots.
+        // The new primary becomes unreachable before its in-sync set and migrating slots propagate to the
+        // other nodes.
         shards.network.silent[3] = true;
         let follows = |shards: &Shards| shards.network.engines[0].topology().me().primary.is_some();
         assert!(shards.run_until(5_000, follows), "seed {seed}: {}", shards.dump_state());
@@ -246,8 +247,8 @@ fn primary_hands_over_after_disk_failure() {
     shards.save(3, 6);
 }
 
-/// Three shards of three copies, where the first has lost its replicas. Each primary retains
-/// `migration_barrier`.
+/// Creates three shards of three nodes each, where the first shard has lost its replicas. Each primary must
+/// retain `migration_barrier` replicas.
 fn with_orphaned_primary(migration_barrier: usize) -> Shards {
     let mut shards = Shards::new(2, 10);
     for node in 0..9 {
@@ -317,7 +318,7 @@ fn shrinking_the_in_sync_set_requires_a_majority() {
 }
 
 #[test]
-fn half_of_the_votes_is_not_enough_to_win() {
+fn election_requires_a_strict_majority() {
     let mut shards = Shards::new(1, 12);
     shards.save(0, 3);
     let (shard, voted) = (shards.shard(3), shards.network.engines[1].topology().last_vote_epoch);
@@ -377,7 +378,8 @@ fn slot_with_temporarily_unknown_owner_is_not_claimed() {
     let knows =
         |shards: &Shards| shards.network.engines[3].topology().primary_moves.migrating.contains_key(&slot);
     assert!(shards.run_until(5_000, knows), "{}", shards.dump_state());
-    // It learns that the old owner became a replica, but not yet who the new primary is.
+    // The importing node is notified that the old owner became a replica, but cannot reach the new primary
+    // yet.
     shards.network.blocked.extend([(3, 1), (1, 3)]);
     shards.taken_over = true;
     shards.network.execute(3, |engine, now, rng| engine.fail_over(FailoverMode::TakeOver, now, rng)).unwrap();
@@ -416,8 +418,8 @@ fn successor_accepts_claim_on_released_slot_in_any_epoch() {
     assert!(shards.run_until(5_000, answered), "{}", shards.dump_state());
     let knows = |shards: &Shards| shards.network.engines[3].topology().primary_moves.let_go.contains(&slot);
     assert!(shards.run_until(5_000, knows), "{}", shards.dump_state());
-    // It claims the slot while isolated, so its claim has a lower epoch than the replica elected in the
-    // meantime.
+    // The importing node claims the slot while isolated, so the claim has a lower epoch than that of the
+    // replica elected in the meantime.
     shards.network.silent[1] = true;
     shards.network.execute(1, |engine, _, _| engine.complete(claim)).unwrap();
     shards.network.silent[0] = true;
@@ -449,7 +451,7 @@ fn successor_completes_pending_claim_on_imported_slot() {
     let elected = |shards: &Shards| shards.network.engines[4].is_active_primary();
     assert!(shards.run_until(20_000, elected), "{}", shards.dump_state());
     assert_eq!(shards.network.engines[4].unfinished_transfers(), [claim]);
-    // It repeats the request to the old owner.
+    // The new primary resends the claim request to the old owner.
     let asked = shards.network.execute(4, |engine, _, _| engine.complete(claim));
     assert_eq!(asked, Err(ClusterAdminError::NotLetGo(slot.number())));
     shards.network.execute(4, |engine, _, _| engine.send_claim_request(claim));

@@ -1,4 +1,4 @@
-//! Shard votes that change hands during an election.
+//! Tests for elections during which a voter is itself replaced by failover.
 
 use shared::epoch::Epoch;
 
@@ -15,7 +15,7 @@ fn split(shards: &mut Shards, side: &[usize]) {
     }
 }
 
-/// A replica becomes a candidate and gets the vote of one primary only.
+/// Makes a replica start an election and receive a vote from exactly one primary.
 fn become_candidate_with_one_vote(shards: &mut Shards, candidate: usize, voter: usize) {
     let others = (0..shards.count).filter(|&other| other != voter && other != candidate % shards.count);
     shards.network.blocked.extend(others.flat_map(|other| [(candidate, other), (other, candidate)]));
@@ -33,12 +33,12 @@ fn become_candidate_with_one_vote(shards: &mut Shards, candidate: usize, voter: 
 }
 
 #[test]
-fn voter_is_not_counted_together_with_its_opponents() {
+fn quorum_excludes_nodes_that_voted_to_replace_the_voter() {
     let mut shards = Shards::new(1, 21);
     shards.save(0, 3);
     become_candidate_with_one_vote(&mut shards, 4, 2);
-    // The first primary elects it without the others knowing. The former vote holder and first voter carry on
-    // together.
+    // Node 0 casts the deciding vote while partitioned with the candidate. The replaced primary and the
+    // earlier voter keep running on the other side of the partition.
     split(&mut shards, &[0, 4]);
     assert!(
         shards.run_until(5_000, |shards| shards.network.engines[4].is_active_primary()),
@@ -60,12 +60,13 @@ fn voter_is_not_counted_together_with_its_opponents() {
 }
 
 #[test]
-fn voter_cannot_record_sets_for_nodes_that_voted_against_it() {
+fn primary_ignores_in_sync_acks_from_voter_it_voted_to_replace() {
     let mut shards = Shards::new(1, 22);
     shards.save(0, 3);
     let shard = shards.shard(0);
     become_candidate_with_one_vote(&mut shards, 4, 0);
-    // The third primary elects it. The first, which voted earlier, does not find out.
+    // The third primary casts the deciding vote. The first primary, which voted earlier, is cut off and never
+    // receives the result.
     split(&mut shards, &[0, 1]);
     assert!(
         shards.run_until(5_000, |shards| shards.network.engines[4].is_active_primary()),
@@ -94,7 +95,7 @@ fn unsuccessful_vote_is_discarded_when_candidate_concedes() {
     shards.run(10 * TIMEOUT_MS);
     shards.network.blocked.clear();
     assert_eq!(shards.primary(shards.shard(1)), Some(1), "{}", shards.dump_state());
-    // The remaining two must now rely on each other.
+    // Both remaining primaries are now needed for a majority.
     shards.network.silent[2] = true;
     let elected = |shards: &Shards| shards.primary(shards.shard(2)) == Some(5);
     assert!(shards.run_until(10 * TIMEOUT_MS, elected), "{}", shards.dump_state());
@@ -110,19 +111,20 @@ fn vote_for_forgotten_node_is_discarded() {
     for node in [0, 1, 2, 3, 5] {
         shards.network.execute(node, |engine, now, _| engine.forget(gone, now)).unwrap();
     }
-    // The remaining two must now rely on each other.
+    // Both remaining primaries are now needed for a majority.
     shards.network.silent[2] = true;
     let elected = |shards: &Shards| shards.primary(shards.shard(2)) == Some(5);
     assert!(shards.run_until(10 * TIMEOUT_MS, elected), "{}", shards.dump_state());
 }
 
 #[test]
-fn conflicting_vote_blocks_voting_until_it_is_discarded() {
+fn conflicting_vote_blocks_quorum_until_it_is_discarded() {
     let mut shards = Shards::with_count(5, 1, 24);
     shards.save(0, 3);
     become_candidate_with_one_vote(&mut shards, 6, 2);
     shards.network.silent[6] = true;
-    // The first primary is unaware of that vote. It can reach only the voter and the node it voted against.
+    // The first primary has no record of that vote. It can reach only the voter and the primary that the vote
+    // was cast against.
     shards.network.blocked.extend([3, 4, 5].into_iter().flat_map(|other| [(0, other), (other, 0)]));
     let is_leased =
         |shards: &Shards| shards.network.engines[0].leased_until().is_some_and(|until| until > shards.now());
@@ -135,7 +137,7 @@ fn conflicting_vote_blocks_voting_until_it_is_discarded() {
 }
 
 #[test]
-fn new_voter_learns_in_sync_sets_from_its_votes() {
+fn new_primary_inherits_in_sync_sets_from_nodes_that_elected_it() {
     let mut shards = Shards::new(1, 13);
     shards.save(0, 3);
     // Of the surviving nodes, only the third shard's primary learns that the replica is out of sync.
@@ -145,7 +147,8 @@ fn new_voter_learns_in_sync_sets_from_its_votes() {
         shards.step();
     }
     assert_eq!(shards.copies_in_sync(0), 1, "{}", shards.dump_state());
-    // It hands over, and the new primary receives nothing further from the first one.
+    // The third shard's primary hands over to its replica, which receives no further messages from the first
+    // shard's primary.
     shards.network.execute(5, |engine, now, rng| engine.fail_over(FailoverMode::HandOver, now, rng)).unwrap();
     let elected = |network: &Network| network.engines[5].is_active_primary();
     assert!(shards.network.run_until(5_000, elected), "{}", shards.dump_state());
@@ -163,12 +166,12 @@ fn new_voter_learns_in_sync_sets_from_its_votes() {
 }
 
 #[test]
-fn only_latest_primary_holds_shard_vote() {
+fn only_latest_primary_votes_for_its_shard() {
     let mut shards = Shards::new(1, 17);
     let (shard, old) = (shards.shard(1), shards.network.id(1));
     let engine = &mut shards.network.engines[3];
     assert!(engine.voters().contains(&old));
-    // Another node was elected there, and its slots are not known yet.
+    // The shard has elected a new primary, whose slots are not known yet.
     engine.topology.shard_mut(shard).term = Epoch(9);
     assert!(!engine.voters().contains(&old));
 }

@@ -12,7 +12,7 @@ use super::transfers::MovingSlots;
 use crate::engine::Effect;
 use crate::engine::failover::{ConnectedReplica, LogStatus};
 use crate::engine::tests::network::Network;
-use crate::topology::{CopyId, Moment, ShardId};
+use crate::topology::{CopyId, MonotonicTime, ShardId};
 
 /// Step duration in milliseconds.
 pub(super) const STEP_MS: u64 = 20;
@@ -24,7 +24,7 @@ struct Disk {
     log: Vec<u32>,
     /// Number of entries that survive a crash.
     synced: usize,
-    /// The primary and term that it streams from.
+    /// The primary that this node replicates from, and that primary's term.
     link: Option<(usize, Epoch)>,
     /// Entries acknowledged by each replica on its current link.
     acked: BTreeMap<usize, usize>,
@@ -50,18 +50,18 @@ pub(super) struct Shards {
     pub(super) saved: BTreeMap<ShardId, Vec<u32>>,
     /// The node that became primary in each term.
     elected: BTreeMap<(ShardId, Epoch), NodeId>,
-    /// The highest epochs on each disk.
+    /// The highest epochs persisted by each node.
     epochs: Vec<(Epoch, Epoch)>,
     /// True if an administrator has accepted the loss of saved writes.
     pub(super) taken_over: bool,
     /// Slots being transferred between shards.
     pub(super) moving: MovingSlots,
-    /// Start count per node.
+    /// Number of times each node has started.
     pub(super) starts: Vec<u64>,
 }
 
 impl Shards {
-    /// Three shards.
+    /// Creates a cluster with three shards.
     pub(super) fn new(replicas_each: usize, seed: u64) -> Shards {
         Shards::with_count(3, replicas_each, seed)
     }
@@ -72,7 +72,7 @@ impl Shards {
         shards
     }
 
-    /// Nodes that have not met yet.
+    /// Creates nodes that are not yet connected to each other.
     pub(super) fn unconnected(count: usize, replicas_each: usize, seed: u64) -> Shards {
         let nodes = count + count * replicas_each;
         let mut network = Network::new(nodes, seed);
@@ -117,8 +117,8 @@ impl Shards {
         self.disks.len()
     }
 
-    pub(super) fn now(&self) -> Moment {
-        Moment::from_ms(self.network.now)
+    pub(super) fn now(&self) -> MonotonicTime {
+        MonotonicTime::from_ms(self.network.now)
     }
 
     pub(super) fn shard(&self, node: usize) -> ShardId {
@@ -135,7 +135,7 @@ impl Shards {
         (0..self.nodes()).find(serves)
     }
 
-    /// Number of in-sync copies in a node's shard, according to its serving primary.
+    /// Number of in-sync nodes in the given node's shard, according to its serving primary.
     pub(super) fn copies_in_sync(&self, node: usize) -> usize {
         let primary = self.primary(self.shard(node));
         primary
@@ -151,7 +151,7 @@ impl Shards {
         &self.disks[node].log
     }
 
-    /// True if every shard has one serving primary, and all copies are in sync and equal.
+    /// True if every shard has one serving primary, and all of its nodes are in sync and have identical logs.
     pub(super) fn all_in_sync(&self) -> bool {
         let copies = self.nodes() / self.count;
         (0..self.nodes()).all(|node| self.network.engines[node].is_up())
@@ -370,7 +370,7 @@ impl Shards {
         }
     }
 
-    /// Number of a primary's log entries persisted by all electable copies.
+    /// Number of a primary's log entries that all electable nodes have persisted.
     pub(super) fn saved_up_to(&self, node: usize) -> usize {
         let Some(waits) = self.network.engines[node].required_copies() else { return 0 };
         let disk = &self.disks[node];

@@ -32,7 +32,7 @@ struct ActiveTransfer {
     id: TransferId,
     source: usize,
     target: usize,
-    /// Both nodes' start counts when the transfer began.
+    /// How many times the source and target had each been started when the transfer began.
     starts: (u64, u64),
     stage: Stage,
 }
@@ -56,7 +56,7 @@ fn first_slot() -> Slot {
 }
 
 impl Shards {
-    /// True if a node serves the moving slots and can do so on its own.
+    /// True if a node serves the migrating slots and holds a valid lease.
     fn serves_moving_slots(&self, node: usize) -> bool {
         let engine = &self.network.engines[node];
         let topology = engine.topology();
@@ -66,7 +66,7 @@ impl Shards {
             && !topology.outgoing_slots().contains(first_slot())
     }
 
-    /// Writes to the moving slots at a node, if it serves them.
+    /// Writes to the migrating slots on the given node, if it serves them.
     pub(super) fn write_to_moving_slots(&mut self, node: usize) {
         let before = self.log(node).len();
         if self.serves_moving_slots(node) {
@@ -77,8 +77,9 @@ impl Shards {
         }
     }
 
-    /// Records writes reported as saved to a shard's clients. A write to the moving slots counts only in its
-    /// originating shard: a target that copied it never reports it to a client, and may never take the slots.
+    /// Records writes that were reported as saved to a shard's clients. A write to the migrating slots counts
+    /// only in the shard where it originated, because the target never acknowledges copied writes to a client
+    /// and may never take over the slots.
     pub(super) fn record_saved_slot_writes(&mut self, shard: ShardId, saved: &[u32]) {
         let MovingSlots { written, saved: all, .. } = &mut self.moving;
         all.extend(saved.iter().filter(|write| written.get(write) == Some(&shard)));
@@ -109,7 +110,7 @@ impl Shards {
         self.moving.told.retain(|(from, to), _| *from != node && *to != node);
     }
 
-    /// True if all electable copies in a node's shard have its current state.
+    /// True if a node's current state has reached all electable replicas in its shard.
     fn is_recorded(&self, node: usize) -> bool {
         let engine = &self.network.engines[node];
         let (Some(waits), Some(now)) = (engine.required_copies(), engine.shard_slots()) else { return false };
@@ -121,7 +122,7 @@ impl Shards {
         engine.may_serve() && waits.iter().all(knows)
     }
 
-    /// Drives the transfer, and completes any that have no task.
+    /// Advances the active transfer, and completes any transfers that no longer have a running task.
     pub(super) fn drive_moves(&mut self) {
         if let Some(run) = self.moving.run.take() {
             self.moving.run = self.drive(run);

@@ -1,4 +1,4 @@
-//! Tests that a voter rejects a request if any check fails, and keeps its promises.
+//! Tests that a voter rejects a request if any check fails, and honors the leases it has granted.
 
 use persistence::StoreId;
 use shared::epoch::Epoch;
@@ -15,10 +15,11 @@ const VOTER: usize = 1;
 const PRIMARY: usize = 0;
 const CANDIDATE: usize = 3;
 
-/// A cluster whose first primary has failed in the voter's view, and stayed silent until its lease expired.
+/// Creates a cluster in which the voter has marked the first primary as failed, and that primary's lease has
+/// expired.
 fn with_failed_primary() -> Shards {
     let mut shards = Shards::new(1, 1);
-    // Only the test starts elections.
+    // Disable automatic elections so that the test controls when they start.
     for node in [CANDIDATE, 4, 5] {
         shards.network.configure(node, |settings| settings.replica_priority = 0);
     }
@@ -81,7 +82,7 @@ fn grants_one_vote_per_epoch_to_eligible_candidate() {
         again.len() == 1 && again.iter().any(is_vote),
         "it says so again, and votes for nobody: {again:?}"
     );
-    // A copy in another shard gets no vote either, even though its primary resigned in its favor.
+    // A replica in another shard is also denied a vote, even though its primary stepped down in its favor.
     let primary = shards.network.engines[5].topology().my_primary().unwrap();
     let other = VoteRequest {
         shard: shards.shard(5),
@@ -133,7 +134,7 @@ fn replacing_live_primary_needs_manual_failover_and_expired_lease() {
 }
 
 #[test]
-fn restarted_voter_waits_for_earlier_promises_to_expire() {
+fn restarted_voter_waits_for_earlier_leases_to_expire() {
     let mut shards = with_failed_primary();
     let request = request(&shards);
     shards.crash(VOTER);
@@ -144,7 +145,7 @@ fn restarted_voter_waits_for_earlier_promises_to_expire() {
 }
 
 #[test]
-fn new_voter_waits_for_predecessor_promises_to_expire() {
+fn new_voter_waits_out_leases_granted_by_its_predecessor() {
     for resigned in [None, Some(Epoch(0))] {
         let mut shards = Shards::new(1, 1);
         for successor in [4, VOTER] {
@@ -159,7 +160,7 @@ fn new_voter_waits_for_predecessor_promises_to_expire() {
                 shards.dump_state()
             );
         }
-        // The voter has not yet received a promise request of its own.
+        // Simulate a new voter that has not received any lease request yet.
         shards.network.blocked.insert((PRIMARY, VOTER));
         shards.network.engines[VOTER].failover.promises.clear();
         let ordered = VoteRequest { manual: true, resigned, ..request(&shards) };

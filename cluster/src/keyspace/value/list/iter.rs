@@ -7,7 +7,7 @@ use crate::keyspace::value::packed::{Packed, Position};
 /// An iterator over a [`List`](super::List) from a given index.
 #[derive(Debug, Clone)]
 pub struct ListIter<'a> {
-    /// The ring and the index of the next node.
+    /// The ring buffer of nodes, and the index of the next node.
     pub(super) nodes: Option<(&'a VecDeque<Packed>, usize)>,
     /// The current node, and the position of the next element in it.
     pub(super) node: Option<(&'a Packed, Position)>,

@@ -255,7 +255,7 @@ impl List {
         }
     }
 
-    /// Collapses the ring to a single node if it is empty or holds one small node.
+    /// Replaces the ring buffer with a single node if the buffer is empty or holds only one small node.
     fn collapse_if_small(&mut self) {
         if let Repr::Many(nodes) = &mut self.repr
             && nodes.ring.len() <= 1

@@ -26,8 +26,8 @@ pub(super) fn drop_entries(node: &mut Packed, end: ListEnd, count: usize) {
     }
 }
 
-/// Removes elements equal to `wanted`, starting at the given end. `removed` is the total across nodes, capped
-/// at `limit`.
+/// Removes elements equal to `wanted`, starting at the given end. `removed` is a running total across all
+/// nodes, and removal stops when it reaches `limit`.
 pub(super) fn remove_equal(
     node: &mut Packed,
     wanted: &[u8],

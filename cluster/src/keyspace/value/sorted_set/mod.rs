@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - [`compact`]: small sets, in one allocation.
-//! - [`tree`]: ordering for large sets, with O(log n) rank queries. A [`Dense`] stores the members.
+//! - [`tree`]: ordering for large sets, with O(log n) rank queries. A [`DenseTable`] stores the members.
 //! - [`range`]: score and lexicographic ranges.
 
 mod compact;
@@ -11,7 +11,7 @@ pub mod range;
 mod tree;
 
 use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
-use super::dense::{Dense, Record};
+use super::dense::{DenseTable, Record};
 use super::heap::allocation_size;
 use compact::CompactSortedSet;
 use shared::limits::{SORTED_SET_COMPACT_BYTES_MAX, SORTED_SET_COMPACT_ENTRIES_MAX};
@@ -33,7 +33,7 @@ enum Repr {
 
 #[derive(Debug, Clone)]
 struct IndexedSortedSet {
-    members: Dense<MemberRecord>,
+    members: DenseTable<MemberRecord>,
     order: Tree,
 }
 
@@ -58,7 +58,7 @@ impl Record for MemberRecord {
 pub struct SortedSetEntry<'a> {
     /// The member.
     pub member: &'a [u8],
-    /// Its score, never NaN.
+    /// The member's score, which is never NaN.
     pub score: f64,
 }
 
@@ -207,8 +207,8 @@ impl SortedSet {
         }
     }
 
-    /// Returns the number of members that satisfy `is_before`, which must hold for a prefix of the set and
-    /// nowhere else.
+    /// Returns the number of members that satisfy `is_before`. All members that satisfy the predicate must
+    /// precede those that do not.
     pub fn partition_point(&self, mut is_before: impl FnMut(SortedSetEntry<'_>) -> bool) -> usize {
         match &self.repr {
             Repr::Compact(compact) => compact.iter().take_while(|entry| is_before(*entry)).count(),
@@ -310,7 +310,7 @@ impl SortedSet {
 
 impl IndexedSortedSet {
     fn with_capacity(capacity: usize) -> IndexedSortedSet {
-        IndexedSortedSet { members: Dense::with_capacity(capacity), order: Tree::default() }
+        IndexedSortedSet { members: DenseTable::with_capacity(capacity), order: Tree::default() }
     }
 
     fn entry(&self, item: TreeItem) -> Option<SortedSetEntry<'_>> {
@@ -359,8 +359,8 @@ impl IndexedSortedSet {
         }
     }
 
-    /// Removes the record of a member that is no longer in the tree. Another record takes its position and is
-    /// renumbered in the tree.
+    /// Removes the record of a member that is no longer in the tree. Another record is moved into the vacated
+    /// position, and its index in the tree is updated.
     fn remove_record(&mut self, member: &[u8]) {
         let Some(moved) = self.members.as_slice().last() else { return };
         let of_moved = (moved.member.as_ref() != member)

@@ -118,7 +118,7 @@ proptest! {
 }
 
 #[test]
-fn lex_ranges_select_among_equal_scores() {
+fn lex_ranges_filter_members_with_equal_scores() {
     let mut set = SortedSet::new();
     for name in ["a", "b", "c", "d", "e"] {
         set.insert(name.as_bytes(), 0.0);

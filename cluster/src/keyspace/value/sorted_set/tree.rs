@@ -1,14 +1,15 @@
 //! Ordering for large sorted sets: a B+ tree of scores and record indices, addressed by rank.
 //!
 //! Each inner node stores its children's subtree sizes, so mapping between ranks and items takes a single
-//! descent. The tree does not store members, so searches take a comparison from the caller.
+//! descent. The tree does not store members, so the caller supplies a comparison function for searches.
 //!
 //! A leaf holds 63 items in 768 bytes. A tree is about 70% full after random insertions (17 bytes per item)
 //! and 100% full after ascending ones (13 bytes).
 
 use crate::keyspace::value::heap::allocation_size;
 
-/// Items per leaf. Together with the count, they fill one allocator size class.
+/// Maximum number of items per leaf. Chosen so that a leaf, including its count field, fills an allocator
+/// size class.
 const LEAF_ITEMS: usize = 63;
 
 /// Children per inner node.
@@ -98,8 +99,8 @@ impl Tree {
             + self.census.inners * allocation_size((CHILDREN + 1) * size_of::<Child>())
     }
 
-    /// Returns the number of items that satisfy `is_before`, which must hold for a prefix of the items and
-    /// nowhere else.
+    /// Returns the number of items that satisfy `is_before`. All items that satisfy the predicate must
+    /// precede those that do not.
     pub(super) fn partition_point(&self, mut is_before: impl FnMut(TreeItem) -> bool) -> usize {
         let (mut node, mut rank) = (&self.root, 0);
         loop {
@@ -350,8 +351,8 @@ fn child_of(children: &[Child], rank: usize, insertion: bool) -> Option<(usize, 
     None
 }
 
-/// Rebalances after a removal under `at`. Removes an empty child, and merges a small one with a sibling if
-/// that leaves a quarter of the node free.
+/// Rebalances after a removal from the child at `at`. An empty child is removed, and an underfull child is
+/// merged with a sibling if a quarter of the merged node would remain free.
 fn merge(children: &mut Vec<Child>, at: usize, census: &mut NodeCounts) {
     let fill = |at: usize| children.get(at).map(|child| child.node.occupancy());
     let Some((here, most)) = fill(at) else { return };
@@ -392,7 +393,8 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Validates lows, counts, depth and node totals. Returns the depth, leaf count and inner node count.
+    /// Validates the `low` and `count` fields, the depth and the node totals. Returns the depth, leaf count
+    /// and inner node count.
     fn check(node: &Node, root: bool) -> (usize, usize, usize) {
         match node {
             Node::Leaf(leaf) => {

@@ -4,8 +4,8 @@
 //! ID as a delta from the previous one, and its values. An entry with different field names stores
 //! alternating names and values.
 //!
-//! A document log has a single field, so an entry added a few milliseconds after the previous one has four
-//! bytes of overhead.
+//! Entries in a document's update stream have a single field, so an entry added a few milliseconds after the
+//! previous one has four bytes of overhead.
 
 use super::id::StreamId;
 use crate::keyspace::value::codec::{
@@ -19,7 +19,7 @@ const DELETED: u8 = 1;
 /// The entry has its own field names.
 const OWN_NAMES: u8 = 2;
 
-/// Entries in one allocation.
+/// A block of stream entries stored in a single allocation.
 #[derive(Debug, Clone)]
 pub(super) struct StreamBlock {
     bytes: Vec<u8>,
@@ -57,7 +57,7 @@ impl StreamBlock {
         self.last
     }
 
-    /// Returns an ID no greater than the first entry's and greater than every ID in the previous block.
+    /// Returns a lower bound on this block's IDs that is greater than every ID in the previous block.
     pub(super) const fn base(&self) -> StreamId {
         self.base
     }
@@ -72,7 +72,7 @@ impl StreamBlock {
             && self.bytes.len() + bytes < STREAM_BLOCK_BYTES_MAX
     }
 
-    /// Appends an entry. Its ID must be greater than all others.
+    /// Appends an entry. Its ID must be greater than every existing ID.
     pub(super) fn append<'f, F>(&mut self, id: StreamId, fields: F)
     where
         F: ExactSizeIterator<Item = (&'f [u8], &'f [u8])> + Clone,
@@ -337,7 +337,8 @@ impl<'a> Iterator for RawEntries<'a> {
     }
 }
 
-/// Returns the size of an entry's strings in a block with different field names.
+/// Returns the encoded size of an entry's field names and values when it cannot share the block's field
+/// names.
 pub(super) fn size_of_fields<'f>(fields: impl Iterator<Item = (&'f [u8], &'f [u8])>) -> usize {
     let size = |bytes: &[u8]| varint_len(bytes.len() as u64) + bytes.len();
     fields.map(|(name, value)| size(name) + size(value)).sum()

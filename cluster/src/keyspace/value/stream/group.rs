@@ -20,7 +20,7 @@ const GROUP_BYTES: usize = 2 * size_of::<(Box<[u8]>, ConsumerGroup)>() + 1_536;
 /// A consumer group. Each pending entry belongs to exactly one of its consumers.
 #[derive(Debug, Clone, Default)]
 pub struct ConsumerGroup {
-    /// Entries after this ID are new to the group.
+    /// The last delivered ID. Entries after it have not been delivered to the group yet.
     pub last_id: StreamId,
     /// Number of entries ever added up to `last_id`, if known.
     pub entries_read: Option<u64>,
@@ -47,7 +47,7 @@ pub struct Consumer {
     /// Time of the last read or claim attempt, in Unix milliseconds. Attempts with no other effect are not
     /// logged, so replicas may have an earlier time.
     pub seen_ms: u64,
-    /// When it last received an entry to acknowledge, in Unix milliseconds.
+    /// When the consumer last received an entry that requires acknowledgment, in Unix milliseconds.
     pub active_ms: Option<u64>,
     pending: BTreeSet<StreamId>,
 }
@@ -113,7 +113,7 @@ impl ConsumerGroup {
         self.pending.remove(&id).inspect(|pending| self.release(id, pending)).is_some()
     }
 
-    /// Removes an entry from its owning consumer.
+    /// Removes an entry from the pending list of the consumer that owns it.
     fn release(&mut self, id: StreamId, pending: &PendingEntry) {
         if let Some(consumer) = self.consumers.get_mut(&pending.consumer) {
             consumer.pending.remove(&id);
@@ -225,13 +225,15 @@ impl Stream {
         !self.is_empty() && self.max_deleted_id != StreamId::MIN && from <= self.max_deleted_id
     }
 
-    /// Returns the number of entries ever added up to `id`. This is only known at the ends of the stream.
+    /// Returns the number of entries ever added up to `id`. The count can only be determined if `id` is at
+    /// the start or end of the stream.
     pub fn added_up_to(&self, id: StreamId) -> Option<u64> {
         if self.entries_added == 0 || id == self.last_id || self.is_empty() && id < self.last_id {
             return Some(self.entries_added);
         }
         let first_id = self.first_id();
-        // As in Valkey, a deletion after the ID makes the count unknown, even if that part was later trimmed.
+        // As in Valkey, the count is unknown if an entry after this ID was deleted, even if that part of the
+        // stream was later trimmed.
         let whole = self.max_deleted_id < first_id && (id == StreamId::MIN || self.max_deleted_id <= id);
         let known = whole && id < self.last_id && id <= first_id;
         known.then(|| self.entries_added.saturating_sub(self.len) + u64::from(id == first_id))

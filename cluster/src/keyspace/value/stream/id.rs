@@ -5,7 +5,7 @@ use std::fmt;
 /// An entry ID, written `ms-seq` and ordered by both parts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct StreamId {
-    /// Unix milliseconds, unless the client chose another number.
+    /// A Unix timestamp in milliseconds, unless the client supplied an explicit ID.
     pub ms: u64,
     /// Sequence number within the millisecond.
     pub seq: u64,

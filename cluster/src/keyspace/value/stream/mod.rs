@@ -7,7 +7,7 @@
 //! # Layout
 //!
 //! - [`id`]: entry IDs.
-//! - [`block`]: a few dozen entries in one allocation.
+//! - [`block`]: packs a few dozen entries into one allocation.
 //! - [`group`]: consumer groups.
 
 mod block;
@@ -132,8 +132,8 @@ impl Stream {
             self.modify_block(self.blocks.len().wrapping_sub(1), StreamBlock::seal);
             let mut block = StreamBlock::new(id, fields.clone());
             if !self.blocks.is_empty() {
-                // A stream that fills one block usually fills the next, so reserve it up front and shrink it
-                // when sealed.
+                // A stream that fills one block usually fills the next, so allocate a full block up front and
+                // shrink it once it is sealed.
                 block.reserve_full();
             }
             self.block_bytes += block.memory_bytes();

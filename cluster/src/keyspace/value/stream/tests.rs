@@ -165,7 +165,7 @@ fn approximate_trim_drops_whole_blocks_within_limit() {
 }
 
 #[test]
-fn deleted_last_entry_protects_block_from_approximate_trim() {
+fn approximate_trim_keeps_block_whose_last_entry_was_deleted() {
     let mut stream = Stream::new();
     for ms in 1..=5 {
         stream.append(StreamId::new(ms, 0), [(&b"a"[..], &b"b"[..])].into_iter());

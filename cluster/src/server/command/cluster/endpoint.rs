@@ -50,6 +50,6 @@ fn host_at(node: &Node, address: Address, preferred: EndpointType) -> String {
             there.map(|member| for_member(member, preferred).unwrap_or_default())
         })
     });
-    // The node has since moved. A client that cannot use this address will retry.
+    // The node's address has changed in the meantime. A client that cannot use this address will retry.
     announced.unwrap_or_else(|| address.host())
 }

@@ -26,7 +26,7 @@ const STATS_LIMIT_DEFAULT: usize = 16;
 /// The initial and final CLUSTERSCAN cursor.
 const ENDS: &[u8] = b"0";
 
-/// For each slot, the smallest number that hashes to it as a tag.
+/// For each slot, the smallest number that maps to that slot when used as a hash tag.
 static TAGS: LazyLock<Vec<u32>> = LazyLock::new(|| {
     let (mut tags, mut missing) = (vec![0; SLOTS], SLOTS);
     for number in 1.. {

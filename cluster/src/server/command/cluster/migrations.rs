@@ -11,7 +11,7 @@ use super::slots::parse_slot;
 use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, rejection_error};
 use crate::bus::bus::random_node_id;
 use crate::node::migration_job::{MigrationDirection, MigrationJob};
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::slot_migration::frame::VERSION;
 use crate::slot_migration::import::Offer;
 use crate::topology::TransferId;
@@ -150,6 +150,6 @@ pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
         return Err(CommandError::owned(format!("ERR Slot {slot} is already being migrated")));
     }
     reply.ok();
-    context.block_on(BlockedOn::SlotImport(Box::new(Offer { id, source, slots })));
+    context.block_on(BlockReason::SlotImport(Box::new(Offer { id, source, slots })));
     Ok(())
 }

@@ -13,7 +13,7 @@ use crate::command::args::parse_int;
 use crate::commit;
 use crate::engine::admin::{BumpResult, ClusterAdminError};
 use crate::engine::failover::handover::FailoverMode;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::command::subcommand;
 use crate::topology::{Member, describe};
 
@@ -198,9 +198,9 @@ pub(super) fn reset(
         reply.ok();
         return Ok(());
     }
-    // A replica's data belongs to its primary, so delete all of it.
+    // A replica's data is only a copy of its primary's data, so delete all of it.
     let node = Arc::clone(context.node);
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         node.replication.promote();
         node.replication.wait_until_primary().await;
         commit::remove_all_keys(&node);

@@ -12,7 +12,7 @@ use super::{Args, CommandResult, Reply, SessionContext, bus, endpoint};
 use crate::bus::Bus;
 use crate::config::validated::EndpointType;
 use crate::engine::{Engine, LinkId};
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::topology::{Health, Member, describe};
 
 /// Maximum time CLUSTER NODES waits for claims on manually moved slots, in milliseconds.
@@ -72,7 +72,7 @@ pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
     }
     // `redis-cli --cluster check` and similar tools expect to see the slots they just moved manually.
     let (node, protocol) = (Arc::clone(context.node), context.session.protocol);
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         let mut changes = node.view.changes();
         let claimed = async { while bus.read(Engine::awaits_claims) && changes.changed().await.is_ok() {} };
         time::timeout(Duration::from_millis(CLAIMS_MS), claimed).await.ok();
@@ -175,7 +175,7 @@ fn write_shard(engine: &Engine, primary: &Member, preferred: EndpointType, reply
 
 fn write_shard_node(member: &Member, offset: u64, preferred: EndpointType, reply: &mut Reply<'_>) {
     let (port, tls_port) = member.address.map_or((0, 0), |address| (address.port, address.tls_port));
-    // A node has at least one of these unless its address is unknown.
+    // A node has at least one of the two ports, unless its address is unknown.
     let ports = [("port", port, port != 0 || tls_port == 0), ("tls-port", tls_port, tls_port != 0)];
     let ports = ports.iter().filter(|(.., is_there)| *is_there);
     reply.map(6 + ports.clone().count() + usize::from(member.hostname.get().is_some()));

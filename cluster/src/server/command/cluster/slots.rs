@@ -16,7 +16,7 @@ use crate::command::args::parse_int;
 use crate::engine::Engine;
 use crate::engine::admin::ClusterAdminError;
 use crate::node::Node;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::slot_migration;
 use crate::topology::TransferId;
 use crate::topology::view::Ownership;
@@ -158,7 +158,7 @@ fn assign(
     } else if context.in_transaction() {
         return Err(rejection_error(ClusterAdminError::TooManyTransfers));
     } else {
-        context.block_on(BlockedOn::Reply(Box::pin(async move {
+        context.block_on(BlockReason::Reply(Box::pin(async move {
             let room = node.slot_migrations.claims.permits().acquire_owned();
             let claimed = match time::timeout(node.config().peer_timeout(), room).await {
                 Ok(Ok(room)) => claim(&node, &bus, slot, room),
@@ -187,7 +187,8 @@ fn claim(node: &Node, bus: &Bus, slot: Slot, room: OwnedSemaphorePermit) -> Comm
     match recorded {
         Ok(recorded) => recorded.map_err(rejection_error)?,
         Err(why) => {
-            // The command still takes effect: the recorded claim is made once `nodes.conf` is writable.
+            // The command still takes effect, because the recorded slot claim is completed once `nodes.conf`
+            // is writable.
             let _left = bus.execute(|engine, _, _| engine.detach_transfer(id));
             return Err(save_error(why));
         }
@@ -198,8 +199,9 @@ fn claim(node: &Node, bus: &Bus, slot: Slot, room: OwnedSemaphorePermit) -> Comm
 
 /// Assigns a slot to the given node.
 fn hand_over(node: &Node, bus: &Bus, slot: Slot, to: &[u8]) -> CommandResult {
-    // Keep the partition locked until this node has lost the slot, so no key is added in between. Lock it
-    // after the bus, matching the order used when a node changes shards and locks all partitions.
+    // Keep the partition locked until this node no longer owns the slot, so that no key is added in between.
+    // Take the partition lock after the bus lock, matching the order used when a node changes shards and
+    // locks all partitions.
     let mut held = None;
     send_to_engine(bus, to, ClusterAdminError::UnknownNode, |engine, to| {
         check_not_streaming(node, slot)?;
@@ -235,11 +237,12 @@ pub(super) fn keyslot(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     Ok(())
 }
 
-/// `CLUSTER COUNTKEYSINSLOT slot`: counts in the client's database. Returns zero for a slot that is being
-/// imported.
+/// `CLUSTER COUNTKEYSINSLOT slot`: counts the slot's keys in the client's database. Returns zero for a slot
+/// that is being imported.
 ///
-/// redis-server counts those keys too, so `redis-cli --cluster fix` treats both nodes as owners and hides one
-/// node's keys. Keys left behind in an unmarked slot are counted so that `fix` finds them.
+/// redis-server also counts keys that are being imported, so `redis-cli --cluster fix` treats both nodes as
+/// owners and makes one node's keys unreachable. Keys left behind in a slot that is not marked as importing
+/// are counted, so that `fix` finds them.
 pub(super) fn count_keys(
     context: &mut SessionContext<'_>,
     args: Args<'_>,

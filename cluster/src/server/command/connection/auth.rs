@@ -18,8 +18,8 @@ pub const REDIS_VERSION: &str = "7.2.0";
 ///
 /// # Errors
 ///
-/// The user or password is wrong, or there are too many arguments. A password alone also fails if none is
-/// configured.
+/// Fails if the username or password is wrong, or there are too many arguments. The password-only form also
+/// fails if no password is configured.
 pub fn auth(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (user, password) = match args.len() {
         2 => (DEFAULT, args.at(1)),
@@ -72,8 +72,8 @@ pub(crate) fn constant_time_eq(expected: &[u8], given: &[u8]) -> bool {
 ///
 /// # Errors
 ///
-/// The protocol version, an option or the name is invalid, the credentials are wrong, or the client is not
-/// authenticated and sends none.
+/// Fails if the protocol version, an option or the client name is invalid, if the credentials are wrong, or
+/// if an unauthenticated client sends no credentials.
 pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let protocol = match args.get(1) {
         None => context.session.protocol,
@@ -111,7 +111,8 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         *context.session.client.name.lock() = name;
     }
     context.session.protocol = protocol;
-    // Writers need this before the batch ends, to send CLIENT TRACKING messages.
+    // Other connections need the protocol version before this batch ends, in order to send CLIENT TRACKING
+    // messages.
     context.session.client.resp3.store(protocol == Protocol::Resp3, std::sync::atomic::Ordering::Relaxed);
     if let Some(subscription) = &context.session.subscription {
         subscription.set_protocol(protocol);

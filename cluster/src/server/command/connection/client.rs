@@ -1,4 +1,4 @@
-//! CLIENT.
+//! The CLIENT command.
 
 use std::sync::atomic::Ordering;
 

@@ -9,7 +9,7 @@ use crate::server::command::SessionContext;
 
 type Result<T> = std::result::Result<T, CommandError>;
 
-/// The characters FLAGS accepts. This node sets only some of them.
+/// The characters accepted by the FLAGS filter. This server only ever sets some of these flags.
 const FLAGS: &[u8] = b"OSMPxbtRBdcuAUreTIiEN";
 
 type Predicate<'a> = Box<dyn Fn(&ClientInfo) -> bool + 'a>;

@@ -31,8 +31,8 @@ pub(super) fn flags(client: &ClientInfo) -> String {
     if flags.is_empty() { "N".to_owned() } else { flags }
 }
 
-/// Formats a CLIENT LIST line: the Redis 7.0 fields in order, then newer ones. Fields for buffers this node
-/// lacks are 0, since clients cannot parse the line without them.
+/// Formats a CLIENT LIST line: the Redis 7.0 fields in order, followed by newer fields. Fields for buffers
+/// that this server does not have are reported as 0, since clients cannot parse the line without them.
 pub(crate) fn format_line(node: &Node, client: &ClientInfo, now_ms: u64) -> String {
     let user = String::from_utf8_lossy(&client.user.lock()).into_owned();
     let load = |count: &std::sync::atomic::AtomicUsize| count.load(Ordering::Relaxed);
@@ -102,7 +102,7 @@ pub fn kill(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         if filter.matches(&client) {
             killed += 1;
             if client.id == me {
-                // This client still gets its reply.
+                // The calling client still receives the reply before it is disconnected.
                 context.close();
             } else {
                 client.outbox.close();

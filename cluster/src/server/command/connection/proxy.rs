@@ -10,7 +10,7 @@ use crate::server::command::SessionContext;
 ///
 /// - `CLIENT PROXY ON|SHARED`: subsequent requests come from one client, or several. Replies with a token.
 /// - `CLIENT PROXY RESUME`: the forwarding node acknowledges all rejections so far.
-/// - `CLIENT PROXY CLAIM token`: WAIT and WAITAOF cover everything written since this token.
+/// - `CLIENT PROXY CLAIM token`: makes WAIT and WAITAOF cover everything written since the token was issued.
 ///
 /// # Errors
 ///

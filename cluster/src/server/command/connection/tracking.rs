@@ -8,7 +8,7 @@ use crate::server::tracking::{Tracking, TrackingMode};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Maximum prefixes per client.
+/// Maximum number of prefixes per client.
 const PREFIXES_MAX: usize = 1_024;
 
 /// Maximum prefix length, in bytes.
@@ -17,7 +17,7 @@ const PREFIX_BYTES_MAX: usize = 1_024;
 /// CLIENT TRACKING options.
 #[derive(Default)]
 struct Options<'a> {
-    /// ID of the client that receives the messages; 0 for this one.
+    /// ID of the client that receives the invalidation messages, or 0 for the calling client.
     redirect: u64,
     prefixes: Vec<&'a [u8]>,
     bcast: bool,

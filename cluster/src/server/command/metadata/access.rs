@@ -34,7 +34,7 @@ fn covers(keys: &KeyMetadata, args: &Args<'_>, index: usize) -> bool {
         let step = third.unsigned_abs().max(1) as usize;
         return index >= begin && (index - begin) / step < usize::try_from(count).unwrap_or_default();
     }
-    // With a limit, the keys are a leading fraction of the remaining arguments, e.g. half.
+    // If a limit is set, only the first part of the remaining arguments (e.g. the first half) are keys.
     let rest = (args.len() - first) / (third.unsigned_abs().max(1) as usize);
     let end = match usize::try_from(first_number) {
         Ok(last) => first + last + 1,

@@ -19,13 +19,13 @@ pub struct CommandMetadata {
     pub name: &'static str,
     /// Argument count, including the command and subcommand names. A negative value is a minimum.
     pub arity: i64,
-    /// Redis version that introduced it.
+    /// The Redis version that introduced the command.
     pub since: &'static str,
     /// Flags as in COMMAND.
     pub flags: Vec<&'static str>,
     /// Flags for COMMAND DOCS.
     pub doc_flags: Vec<&'static str>,
-    /// Redis version that deprecated it.
+    /// The Redis version that deprecated the command.
     pub deprecated_since: Option<&'static str>,
     /// ACL categories, with the `@`.
     pub categories: Vec<&'static str>,
@@ -51,7 +51,7 @@ pub struct KeyMetadata {
     pub find: Vec<&'static str>,
 }
 
-/// One argument, or a choice or group of several.
+/// A single argument, a choice between arguments, or a group of arguments.
 #[derive(Debug, Default)]
 pub struct Argument {
     /// Display name.
@@ -62,9 +62,9 @@ pub struct Argument {
     pub key: Option<i64>,
     /// The token preceding the argument, or the argument itself if it is a keyword.
     pub token: Option<&'static str>,
-    /// Redis version that introduced it.
+    /// The Redis version that introduced the argument.
     pub since: Option<&'static str>,
-    /// Redis version that deprecated it.
+    /// The Redis version that deprecated the argument.
     pub deprecated_since: Option<&'static str>,
     /// `optional`, `multiple`, `multiple_token`.
     pub flags: Vec<&'static str>,
@@ -188,7 +188,7 @@ impl Cursor {
 
 const MARKS: &[char] = &['!', ':', '#', '=', '@', '^', '?', '+', '&', '(', ')', '[', ']', '|', ' '];
 
-/// Delimiters for the token after `!` or `=`. The token may itself be one of those two.
+/// Delimiters for the token that follows `!` or `=`. The token itself may be `!` or `=`.
 const TOKEN_MARKS: &[char] = &['@', '^', '?', '+', '&', '(', ')', '[', ']', '|', ' '];
 
 const TYPES: &[&str] = &["key", "integer", "double", "pattern", "unix-time"];

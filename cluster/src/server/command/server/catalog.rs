@@ -38,7 +38,7 @@ pub fn command(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
 fn write_command(spec: &CommandSpec, reply: &mut Reply<'_>) {
     let Some(facts) = metadata::lookup(spec.name) else { return reply.null() };
     let members: Vec<_> = metadata::subcommands(spec.name).collect();
-    // If there are subcommands, they carry the key positions.
+    // For a command with subcommands, the key positions are reported per subcommand.
     write_fields(facts, if members.is_empty() { spec.keys.positions() } else { (0, 0, 0) }, reply);
     if members.is_empty() {
         return reply.set(0);
@@ -47,7 +47,7 @@ fn write_command(spec: &CommandSpec, reply: &mut Reply<'_>) {
     members.into_iter().for_each(|member| write_subcommand(member, reply));
 }
 
-/// Writes one subcommand in the same form.
+/// Writes a subcommand in the same format as a command.
 fn write_subcommand(facts: &CommandMetadata, reply: &mut Reply<'_>) {
     write_fields(facts, facts.positions(), reply);
     reply.set(0);
@@ -140,7 +140,7 @@ fn docs(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
     Ok(())
 }
 
-/// Writes a name with its documentation.
+/// Writes a command's name and documentation.
 fn write_docs(facts: &CommandMetadata, reply: &mut Reply<'_>) {
     let container = facts.name.split('|').next().unwrap_or_default();
     let Some(spec) = table::find(container.as_bytes()).map(|found| found.spec) else { return };

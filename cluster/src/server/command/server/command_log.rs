@@ -1,4 +1,4 @@
-//! COMMANDLOG, and SLOWLOG as the legacy name for one of its logs.
+//! The COMMANDLOG command, and SLOWLOG, which is the legacy name for the slow command log.
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::command_log::CommandLog;

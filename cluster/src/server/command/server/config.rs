@@ -1,4 +1,4 @@
-//! CONFIG.
+//! The CONFIG command.
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,7 @@ use shared::resp::write;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::Node;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -25,7 +25,7 @@ fn store(node: &Node) -> Result<&Store> {
 pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let store = store(context.node)?;
     let (node, generation) = (Arc::clone(context.node), store.generation());
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         let mut reply = Vec::new();
         match node.log.wait_durable(generation).await {
             Ok(()) => {

@@ -1,4 +1,4 @@
-//! HOTKEYS.
+//! The HOTKEYS command.
 
 use crate::command::{Args, CommandError, Reply};
 use crate::server::command::SessionContext;

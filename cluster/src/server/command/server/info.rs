@@ -19,7 +19,8 @@ use crate::server::command::SessionContext;
 use crate::server::command::connection::auth::REDIS_VERSION;
 use crate::system;
 
-/// A section's request name, title, lines, and whether it is shown only on request.
+/// An INFO section: the name used to request it, its title, its lines, and whether it is shown only on
+/// request.
 type Section = (&'static str, &'static str, fn(&Node) -> Vec<(String, String)>, bool);
 
 const SECTIONS: &[Section] = &[

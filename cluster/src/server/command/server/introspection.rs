@@ -9,7 +9,7 @@ use shared::slot::Slot;
 use crate::command::{Args, CommandError, Reply};
 use crate::config::validated::DebugAccess;
 use crate::keyspace::digest::value_digest;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
 
@@ -50,7 +50,7 @@ pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
 ///
 /// # Errors
 ///
-/// Any other subcommand.
+/// Fails for any subcommand other than LIST.
 pub fn module(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if ["load", "loadex", "unload"].iter().any(|name| args.is(1, name)) {
         return Err(CommandError::text("ERR this server cannot load modules"));
@@ -97,13 +97,14 @@ pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         ));
     }
     if context.in_transaction() && !args.is(1, "sleep") && !args.is(1, "protocol") {
-        // Most of the others take locks that the transaction may hold.
+        // Most other DEBUG subcommands take locks that the transaction may already hold.
         return Err(CommandError::text("ERR only DEBUG SLEEP and PROTOCOL can run in a transaction"));
     }
     subcommand::run("debug", DEBUG, context, args, reply)
 }
 
-/// `DEBUG SLEEP seconds`: a transaction holds locks, so its connection sleeps after EXEC.
+/// `DEBUG SLEEP seconds`. Inside a transaction, the sleep is deferred until after EXEC because the
+/// transaction holds locks.
 fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let seconds = args.float(2)?.clamp(0.0, SLEEP_S_MAX);
     if context.in_transaction() {
@@ -111,7 +112,7 @@ fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         reply.ok();
         return Ok(());
     }
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         clock::sleep(Duration::from_secs_f64(seconds)).await;
         let mut reply = Vec::new();
         write::simple(&mut reply, "OK");

@@ -33,7 +33,7 @@ pub fn latency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     subcommand::run("latency", MEMBERS, context, args, reply)
 }
 
-/// True if the request lists `name`, or lists nothing.
+/// True if the request includes `name` or does not specify any names.
 fn is_selected(args: &Args<'_>, name: &str) -> bool {
     args.len() == 2 || (2..args.len()).any(|index| args.is(index, name))
 }
@@ -71,7 +71,7 @@ fn latest(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-/// Returns the requested event, if it has spikes.
+/// Returns the requested event if any latency spikes were recorded for it.
 fn event(context: &SessionContext<'_>, args: &Args<'_>) -> Option<(&'static str, LatencyHistory)> {
     context.node.latency.all().into_iter().find(|(name, _)| args.is(2, name))
 }

@@ -1,4 +1,4 @@
-//! MEMORY.
+//! The MEMORY command.
 
 use shared::limits::PARTITIONS;
 

@@ -15,7 +15,7 @@ use crate::node::replicas::Feeds;
 use crate::node::role::{LinkState, ReplicationRole};
 use crate::replication::feed::ReplicaState;
 use crate::replication::frame::{INCOMPLETE, LINK_VERSION};
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
 use crate::topology::{CopyId, PrimaryAddress, RunId};
 
@@ -29,8 +29,9 @@ const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
 ///
 /// # Errors
 ///
-/// The node is in cluster mode, the port is invalid, or the log is disabled. `NO ONE` fails while the replica
-/// has partial data, and fails once if an import from Redis or Valkey is incomplete.
+/// Fails if the node is in cluster mode, the port is invalid, or the log is disabled. `NO ONE` also fails
+/// while the replica has partial data, and on the first attempt if an import from Redis or Valkey is
+/// incomplete.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
         return Err(CommandError::text("ERR REPLICAOF not allowed in cluster mode."));
@@ -50,7 +51,7 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
             tracing::info!(link = state, trouble = link.trouble, offset, "REPLICAOF NO ONE: taking over");
             replication.promote();
             if !context.in_transaction() {
-                context.block_on(BlockedOn::Reply(Box::pin(wait_for_promotion(Arc::clone(context.node)))));
+                context.block_on(BlockReason::Reply(Box::pin(wait_for_promotion(Arc::clone(context.node)))));
                 return Ok(());
             }
         }
@@ -89,11 +90,11 @@ fn become_replica(node: &Node, source: PrimaryAddress) -> &'static str {
     "OK"
 }
 
-/// `REPLSYNC version port history ends node store term run`: a replica requests the part of the log it is
-/// missing. `term` belongs to the primary it last synced with.
+/// `REPLSYNC version port history ends node store term run`: a replica requests the part of the log that it
+/// is missing. `term` is the term of the primary that the replica last synced with.
 ///
-/// The reply is `SYNC node term`, identifying the primary, followed by frames
-/// ([`crate::replication::frame`]). Outside a cluster, both nodes are `-` and the term is 0.
+/// The reply is `SYNC node term`, which identifies the primary, followed by frames
+/// ([`crate::replication::frame`]). Outside cluster mode, both node IDs are `-` and the term is 0.
 ///
 /// # Errors
 ///
@@ -152,11 +153,11 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
             reply.simple(&format!("SYNC {node} {term}"));
         }
     }
-    context.block_on(BlockedOn::ReplicaLink(Box::new(ReplicaState { port, copy, history, ends })));
+    context.block_on(BlockReason::ReplicaLink(Box::new(ReplicaState { port, copy, history, ends })));
     Ok(())
 }
 
-/// Returns true if a replica has records from this node's own log that this node lacks.
+/// Returns true if a replica has log records that this node wrote but no longer has.
 fn replica_is_ahead(store: &persistence::Store, history: &LogHistory, ends: &Offsets) -> bool {
     let (mine, my_ends) = (store.history(), store.ends());
     let is_mine = mine.stretches().iter().any(|stretch| stretch.id == history.id());
@@ -306,7 +307,7 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         .filter(|_| stretches.len() > 1)
         .map_or(-1, |last| last.starts.iter().sum::<u64>() as i64);
     line("second_repl_offset", second.to_string());
-    // The stored log is the backlog.
+    // The on-disk log serves as the replication backlog.
     let kept = |store: &persistence::Store| store.status().ranges.iter().map(|range| range.log_bytes).sum();
     let kept: u64 = node.log.store().map_or(0, kept);
     line("repl_backlog_active", u8::from(kept > 0).to_string());
@@ -330,7 +331,7 @@ fn timeout(args: &Args<'_>, index: usize) -> Result<Option<Duration>> {
 /// Returns the latest generation containing this connection's writes, or [`Generation::NONE`] if it has none.
 ///
 /// # Errors
-/// The node has not remained a primary since then, so the writes may be lost.
+/// Fails if the node has not been a primary continuously since the writes, because they may have been lost.
 fn generation(context: &SessionContext<'_>) -> Result<Generation> {
     let session = &context.session;
     match session.generation {
@@ -376,7 +377,7 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         return Ok(());
     }
     let node = Arc::clone(context.node);
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         let feeds = &node.replication.feeds;
         let held = async {
             if let Some(store) = node.log.store() {
@@ -405,8 +406,8 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 /// `WAITAOF numlocal numreplicas timeout`: blocks until this connection's writes are on disk locally (0 or 1)
 /// and on that many replicas. Triggers an immediate fsync, on replicas too.
 ///
-/// In a cluster, this node only counts once all electable replicas have persisted the writes, so no failover
-/// can lose them.
+/// In a cluster, the local node is only counted once all replicas eligible for failover have persisted the
+/// writes, so that a failover cannot lose them.
 ///
 /// # Errors
 ///
@@ -450,7 +451,7 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     // Start the fsyncs before sending replies to earlier requests.
     node.replication.feeds.request_durable(generation);
     store.request_sync(generation);
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         let feeds = &node.replication.feeds;
         let enough = async {
             // Needed even when waiting only for replicas, since they only receive data written to a file.
@@ -491,7 +492,8 @@ fn durability_status(node: &Node, generation: Generation) -> (bool, i64) {
     (durable && feeds.is_saved(generation), feeds.count_durable(generation) as i64)
 }
 
-/// Handles WAITAOF on a node without a log. It has no replicas, so a nonzero count is never reached.
+/// Handles WAITAOF when the log is disabled. The node then has no replicas, so a nonzero count is never
+/// reached.
 fn waitaof_without_log(
     context: &mut SessionContext<'_>,
     replicas: i64,
@@ -504,7 +506,7 @@ fn waitaof_without_log(
         reply.int(0);
         return Ok(());
     }
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         wait_for(timeout).await;
         let mut reply = Vec::new();
         write::array(&mut reply, 2);

@@ -1,4 +1,4 @@
-//! Enough of REPLCONF and SYNC for `redis-cli --rdb` to export all data as an RDB file.
+//! The subset of REPLCONF and SYNC that `redis-cli --rdb` needs to export all data as an RDB file.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::command::{Args, CommandError, Reply};
 use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::rdb::file::SnapshotWriter;
-use crate::server::blocked::BlockedOn;
+use crate::server::blocked::BlockReason;
 use crate::server::command::SessionContext;
 
 /// `REPLCONF [option value]…`
@@ -47,7 +47,8 @@ pub fn replconf(
 ///
 /// # Errors
 ///
-/// The client did not send `REPLCONF rdb-only 1`, so it also expects subsequent writes.
+/// Fails if the client did not send `REPLCONF rdb-only 1`, because it would then expect a stream of writes
+/// after the snapshot.
 pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
     let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
     if !wish.rdb_only {
@@ -56,7 +57,7 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
              redis-cli --rdb",
         ));
     }
-    context.block_on(BlockedOn::Reply(Box::pin(async move {
+    context.block_on(BlockReason::Reply(Box::pin(async move {
         match snapshot(&node, wish.functions_only) {
             Ok(mut bytes) => {
                 bytes.splice(..0, format!("${}\r\n", bytes.len()).into_bytes());

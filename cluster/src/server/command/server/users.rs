@@ -49,7 +49,8 @@ pub(super) fn deluser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
     Ok(())
 }
 
-/// `ACL LOAD`: a primary also drops its stored changes. A replica keeps its primary's.
+/// `ACL LOAD`: a primary also discards its stored ACL changes. A replica keeps the changes received from its
+/// primary.
 pub(super) fn load(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let node = context.node;
     let table = acl_file::read(&acl_file_path(context)?, node.users.rule_context(&node.config()));
@@ -58,7 +59,8 @@ pub(super) fn load(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
         node.users.configure(table);
         enforce(context);
     } else {
-        // The file is applied first, or a user defined in both would briefly disappear.
+        // Apply the file first. Otherwise a user defined in both the file and the stored changes would
+        // briefly disappear.
         update_users(context, |_| {
             node.users.configure(table);
             Ok(Vec::new())
@@ -97,7 +99,7 @@ pub(super) fn apply_requirepass(context: &mut SessionContext<'_>) {
     }
 }
 
-/// Returns the config file text with the modified users added, unless stored elsewhere.
+/// Returns the config file text with the modified users added, unless users are stored elsewhere.
 pub(super) fn merge_into_config(node: &Node, text: String) -> String {
     let globals = &node.keyspace.globals;
     let (users, stored) = (node.users.all(globals), globals.get(Global::Users));
@@ -130,8 +132,8 @@ fn acl_file_path(context: &SessionContext<'_>) -> Result<PathBuf> {
     Ok(context.config.dir.join(context.config.aclfile.as_ref().ok_or(CommandError::text(NO_FILE))?))
 }
 
-/// Replaces the stored changes and applies the result to all connections. A replica accepts only changes it
-/// already has, so tools can send the same one to every node.
+/// Replaces the stored ACL changes and applies the result to all connections. A replica accepts only changes
+/// that it has already received, which lets tools send the same command to every node.
 fn update_users(context: &mut SessionContext<'_>, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result {
     const ON_REPLICA: &str = "READONLY Users cannot be modified on a replica. Modify them on the primary.";
     let node = context.node;

@@ -4,14 +4,15 @@
 //!
 //! - `@h @l @s @z @x`: a key that often holds a hash, list, set, sorted set or stream.
 //! - `@y`: a sorted set with equal scores.
-//! - `@k`: a key of any type, mostly a string. `@o`: a key that rarely is one.
+//! - `@k`: a key of any type, usually a string. `@o`: a key that is rarely a string.
 //! - `@w`: a value, often a number.
 //! - `@sec @ms @at @atms`: a relative or absolute expiry, in seconds or milliseconds.
 //! - `@q`: a key with a short string `@u`. `@g`: a key with a float.
 //! - `@wide`, `@nth`, `@much`: a BITFIELD integer's width, offset and value.
 //! - `@a`: a stream with short entries, so `~` trimming depends only on their count.
-//! - `@p`: a stream that loses no entries. Redis keeps deleted entries in place. Its trims and ranges stop at
-//!   an entry whose id is higher than later ones, which XSETID allows.
+//! - `@p`: a stream whose entries are never deleted. Redis keeps deleted entries in place, and its trimming
+//!   and range queries stop at an entry whose id is higher than those of later entries, which XSETID makes
+//!   possible.
 //! - `@f`: a field. `@m`: a member. `@v`: a value. `@i`: an index. `@d`: a score.
 //! - `@n`: a count. `@c`: a positive or negative count.
 //! - `@b`: a score bound. `@e`: a member bound. `@r`: an id bound.
@@ -19,8 +20,8 @@
 //! - `@j`: a stream with groups. `@gr`: a group. `@co`: a consumer. `@new`: the next id. `@old`: a recent
 //!   one.
 //! - `@pf`: a HyperLogLog.
-//! - `@places`: a geo key. `@point`: two coordinates. `@place`: those and a member. `@far`: a distance with
-//!   its unit.
+//! - `@places`: a geo key. `@point`: two coordinates. `@place`: two coordinates and a member. `@far`: a
+//!   distance with its unit.
 //! - `@fv*520`: 520 pairs.
 
 pub(crate) mod collections;
@@ -33,10 +34,10 @@ pub(crate) mod valkey;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::time::now_ms;
 
-/// One in this many commands has an argument dropped, duplicated or replaced.
+/// On average, one in N commands has an argument dropped, duplicated or replaced.
 const MANGLED: u64 = 40;
 
-/// One in this many numbers uses a format that not every parser accepts.
+/// On average, one in N numbers uses a format that not every parser accepts.
 const ODD: usize = 16;
 
 /// Number formats, and strings that are almost numbers.
@@ -86,10 +87,10 @@ const NUMBERS: &[&str] = &["i", "c", "n", "d", "b", "r", "w", "sec", "ms", "at",
 pub(crate) struct Generator {
     rng: Rng,
     templates: Vec<Vec<&'static str>>,
-    /// Grows slowly, so most ids are ascending.
+    /// The next stream id. It increases slowly, so most generated ids are in ascending order.
     next_id: u64,
-    /// Grows with each expiry, so no two are close enough for the delay between calls to the two servers to
-    /// affect their order.
+    /// Incremented for each generated expiry. This keeps expiry times far enough apart that the delay between
+    /// calls to the two servers cannot affect their order.
     deadlines: u64,
     /// Start time, in Unix seconds.
     began_s: u64,
@@ -121,7 +122,7 @@ impl Generator {
         words
     }
 
-    /// The next command. Some are mangled.
+    /// Returns the next command, which is occasionally malformed on purpose.
     pub(crate) fn command(&mut self) -> Vec<Vec<u8>> {
         let mut words = self.unmangled();
         if self.rng.below(MANGLED) == 0 {
@@ -219,8 +220,8 @@ impl Generator {
     fn key(&mut self, kind: &str) -> String {
         let other = self.below(25) == 0;
         let kind = match kind {
-            // Lexicographic ranges are only defined for equal scores, so these commands never use other
-            // sorted sets, and the other keys here never hold one.
+            // Lexicographic ranges are only defined when all scores are equal, so the alternative keys for
+            // these commands never hold a sorted set.
             "y" if other => return format!("{{tag}}a{}", self.below(2)),
             _ if other => ["h", "l", "s", "x", "z", "none"][self.below(6)],
             kind => kind,
@@ -228,7 +229,7 @@ impl Generator {
         format!("{{tag}}{kind}{}", self.below(4))
     }
 
-    /// A key in one of many slots. One in `others` is not a string.
+    /// Returns a key in one of many slots. With a probability of 1/`others`, the key is not a string.
     fn any_key(&mut self, others: usize) -> String {
         match self.below(others) {
             0 => format!("o{}", self.below(3)),
@@ -258,7 +259,8 @@ impl Generator {
             1 => "-1".into(),
             2 => "abc".into(),
             3 => "9223372036854775807".into(),
-            // This is valid as relative milliseconds. If two were equal, the clock would decide their order.
+            // This value is valid as a relative time in milliseconds. Keep the values distinct, since the
+            // order of equal ones would depend on timing.
             4 if from == 0 && per_second > 1 => {
                 format!("{}", 9_223_372_036_854_775 - 100_000 * self.deadlines)
             }

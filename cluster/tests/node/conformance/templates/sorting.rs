@@ -1,7 +1,7 @@
-//! SORT. It gets its own keys, because in Redis it changes a sorted set's encoding.
+//! Templates for SORT. They use separate keys, because SORT changes a sorted set's encoding in Redis.
 //!
-//! ALPHA is used only with STORE, since Redis otherwise sorts by locale. No number is out of range: after
-//! one, Redis 7.0 refuses to sort valid numbers too.
+//! ALPHA is used only with STORE, since Redis otherwise sorts by locale. Out-of-range numbers are avoided,
+//! because after encountering one, Redis 7.0 also fails to sort valid numbers.
 
 pub(crate) const TEMPLATES: &str = "
 rpush list 2 -1 | rpush list 0 1 10 | rpush list 1.5 1e1 -inf 0x10 | sadd set 1 2 -1 | sadd set 0 2.5 | zadd zset 3 1 1 2 | zadd zset 2 0 0 -1 5 2

@@ -9,8 +9,8 @@ use super::{Driver, RoomCommand};
 use crate::session::status::ConnectionStatus;
 
 impl Driver {
-    /// Continues in the background. The copy stays as the user left it, so the next page receives later
-    /// remote edits as new updates and can repair markup that collided with offline edits.
+    /// Moves the room to the background. The local copy stays as the user left it, so the next page receives
+    /// later remote edits as new updates and can repair markup that conflicts with offline edits.
     pub(super) fn hide(&mut self) {
         self.is_hidden = true;
         self.room.presence.set_away(true);
@@ -24,22 +24,23 @@ impl Driver {
         (self.is_hidden, self.is_copy_final) = (false, false);
         self.room.presence.set_away(false);
         self.attempt_at = Instant::now();
-        // New edits may build on updates that arrived after the copy was written.
+        // New edits may depend on updates that arrived after the local copy was written.
         self.copy_at = Some(Instant::now());
     }
 
-    /// Continues without a page.
+    /// Keeps the room running after its page has closed.
     pub(super) fn drain(&mut self) {
         self.has_page = false;
         self.hide();
     }
 
-    /// Disconnects until the page is shown, or submits a late edit. Breaks if the room should stop instead.
+    /// Disconnects until the page is shown again or submits a late edit. Returns `Break` if the room should
+    /// stop instead.
     pub(super) async fn suspend(&mut self) -> ControlFlow<()> {
         self.disconnect().await;
         self.room.on_disconnect(self.now_ms());
         self.room.connection = ConnectionStatus::Connecting;
-        // Otherwise the returning page would treat the edits that it missed as live ones.
+        // Otherwise, when the page is shown again, it would mistake the edits it missed for live edits.
         self.notify_ui();
         while self.has_page && !self.gone {
             let command = self.commands.recv().await.unwrap_or(RoomCommand::Stop);

@@ -37,11 +37,11 @@ const NO_LOADER: &str = msgid("To display charts, install librsvg (librsvg2-comm
 pub(crate) struct Charts {
     /// The overlay containing the grid. `None` until the page is built.
     overlay: RefCell<Option<gtk::Overlay>>,
-    shown: RefCell<BTreeMap<String, DisplayedChart>>,
+    shown: RefCell<BTreeMap<String, ChartInstance>>,
     is_waiting: Cell<bool>,
 }
 
-struct DisplayedChart {
+struct ChartInstance {
     view: ChartView,
     /// The rendered plot, and whether it uses the dark theme.
     drawn: Option<(Result<Plot, PlotError>, bool)>,
@@ -90,7 +90,7 @@ impl Binding {
             let chart = shown.entry(id.clone()).or_insert_with(|| {
                 let view = self.new_chart_view(id);
                 view.insert_before(&overlay, Some(self.parts.editor.widget()));
-                DisplayedChart { view, drawn: None }
+                ChartInstance { view, drawn: None }
             });
             chart.view.set_geometry(at, &own);
         }
@@ -129,7 +129,7 @@ impl Binding {
         let is_dark = adw::StyleManager::default().is_dark();
         let values = self.values.borrow().clone();
         let mut shown = self.charts.shown.borrow_mut();
-        for (id, DisplayedChart { view, drawn }) in shown.iter_mut() {
+        for (id, ChartInstance { view, drawn }) in shown.iter_mut() {
             let plot = self
                 .with_sheet(|workbook, sheet| Some(values.plot(workbook, sheet, sheet.chart(id)?)))
                 .flatten();
@@ -148,7 +148,7 @@ impl Binding {
                 let shown = binding.charts.shown.borrow();
                 // The values may have changed in the meantime.
                 let newest = shown.get(&id).filter(|shown| shown.drawn == Some((plot, is_dark)));
-                if let (Some(DisplayedChart { view, .. }), Ok(made)) = (newest, made) {
+                if let (Some(ChartInstance { view, .. }), Ok(made)) = (newest, made) {
                     view.show_content(content(made));
                 }
             });
@@ -334,7 +334,7 @@ fn describe_chart(plot: &Result<Plot, PlotError>) -> String {
     }
 }
 
-/// The row or column whose start is nearest.
+/// Returns the row or column whose leading edge is closest to the given pixel offset.
 fn nearest(lines: &Axis, pixels: f64) -> usize {
     let line = lines.index_at(pixels).unwrap_or(0);
     let is_past = pixels - lines.offset(line) > lines.size(line) / 2.0;

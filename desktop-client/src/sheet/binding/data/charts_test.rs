@@ -7,16 +7,16 @@ use crate::sheet::binding::testing::{SheetFixture, at};
 use crate::sheet::selection::Direction;
 use crate::ui::testing::{on_display, wait_for};
 
-/// Every chart's image, or `None` if any is missing.
+/// Returns the images of all charts, or `None` if any chart has no image.
 fn chart_images(fixture: &SheetFixture) -> Option<Vec<gdk::Texture>> {
     let shown = fixture.binding.charts.shown.borrow();
-    let picture = |shown: &DisplayedChart| {
+    let picture = |shown: &ChartInstance| {
         if let ChartContent::Picture(made) = shown.view.content() { Some(made) } else { None }
     };
     shown.values().map(picture).collect()
 }
 
-/// The charts' anchor cells in Ben's copy.
+/// Returns the charts' anchor cells in Ben's replica.
 fn remote_anchors(fixture: &mut SheetFixture) -> Vec<Position> {
     fixture.sync_to_ben();
     let sheet = fixture.ben.workbook().sheet(FIRST_SHEET).unwrap();

@@ -67,8 +67,8 @@ impl Binding {
         }
     }
 
-    /// Replaces text in the active cell or all visible cells. Returns the number of changed and hidden cells,
-    /// or `None` if an error was shown to the user.
+    /// Replaces text in the active cell or in all visible cells. Returns the number of cells changed and the
+    /// number of hidden cells skipped, or `None` if an error was shown to the user.
     fn replace_with(self: &Rc<Self>, with: String, only_here: bool) -> Option<(usize, usize)> {
         if !self.editable.get() {
             return None;
@@ -90,8 +90,8 @@ impl Binding {
         self.finding.borrow_mut().matches = None;
     }
 
-    /// Selects the next or previous match, wrapping around. With `here`, the active cell counts too. Returns
-    /// the label text.
+    /// Selects the next or previous match, wrapping around. If `here` is true, the search includes the active
+    /// cell. Returns the label text.
     fn go_to_match(self: &Rc<Self>, forward: bool, here: bool) -> String {
         if self.finding.borrow().query.text.is_empty() {
             return String::new();

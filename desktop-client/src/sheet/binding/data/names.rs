@@ -20,8 +20,8 @@ const LISTED_MAX: usize = 500;
 const LIST_HEIGHT_MAX: i32 = 320;
 
 impl Binding {
-    /// Goes to a reference or name, such as `B12`, `Sheet2!B7` or `Prices`. A new name is assigned to the
-    /// selection.
+    /// Navigates to a reference or named range, such as `B12`, `Sheet2!B7` or `Prices`. If the name does not
+    /// exist yet, it is assigned to the selection.
     pub(crate) fn go_to_name(self: &Rc<Self>, name: &str) {
         let name = name.trim();
         let here = self.shown.borrow().clone();

@@ -22,7 +22,8 @@ use crate::ui::controls;
 
 /// Size of the note field, in pixels.
 const NOTE_SIZE: (i32, i32) = (240, 90);
-/// Maximum number of drop-down items. Each is a widget; more would go unread.
+/// Maximum number of drop-down items. Each item needs a widget, and a longer list would be impractical to
+/// read.
 const LISTED_MAX: usize = 500;
 /// Height in pixels at which a list starts to scroll.
 const LIST_HEIGHT_MAX: i32 = 280;
@@ -68,8 +69,8 @@ impl Binding {
         self.values.borrow().dropdown(self.replica.borrow().workbook(), &shown, at)
     }
 
-    /// Opens the active cell's note. The user gets their own field below what others wrote. It is saved on
-    /// close.
+    /// Opens the active cell's note, with an input field below any text from other users. The note is saved
+    /// when it is closed.
     pub(crate) fn open_note(self: &Rc<Self>) {
         if !self.editable.get() {
             return;
@@ -120,7 +121,7 @@ impl Binding {
                         |_| {},
                     );
                 }
-                // The note is already closed, so return the text to the user along with the reason.
+                // The note editor is already closed, so show the user the unsaved text along with the error.
                 _ if !text.is_empty() => {
                     let why = if at.is_none() { tr(DELETED) } else { tr(NOT_DONE) };
                     (binding.report)(BindingEvent::Message(tr!("{why} You wrote: {text}", why, text)));

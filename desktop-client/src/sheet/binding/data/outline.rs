@@ -22,7 +22,7 @@ pub(crate) const ACTIONS: [(&str, ActionFn); 6] = [
 ];
 
 impl Binding {
-    /// Columns if whole columns are selected, else rows.
+    /// Returns the column axis if entire columns are selected, otherwise the row axis.
     pub(crate) fn selected_axis(&self) -> Axis {
         let selection = self.selection();
         let is_whole = |axis: Axis| DimensionRange::from_selection(axis, &selection).count == axis.count();
@@ -35,7 +35,7 @@ impl Binding {
         self.run_table(TableOperation::Outline { range: self.range_ref(), axis, change });
     }
 
-    /// Collapses or expands the group containing `lines`, or else the selection.
+    /// Collapses or expands the group that contains `lines`, which defaults to the selected rows or columns.
     pub(crate) fn collapse(self: &Rc<Self>, lines: Option<DimensionRange>, collapsed: bool) {
         let selection = self.selection();
         let lines = lines.unwrap_or_else(|| DimensionRange::from_selection(self.selected_axis(), &selection));

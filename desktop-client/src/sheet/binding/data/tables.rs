@@ -188,7 +188,7 @@ impl Binding {
         });
     }
 
-    /// The cell in this column of the active row.
+    /// Returns the cell in the active row and the given column.
     fn cell_in(&self, col: usize) -> Selection {
         Selection::cell(Position { col, ..self.selection().active })
     }

@@ -74,7 +74,7 @@ impl Binding {
         let found = self.replica.borrow().workbook().sheets().iter().find_map(find);
         let Some((sheet, selection)) = found else { return };
         self.go_to(&sheet, selection.range());
-        // The grid had no size yet, so it scrolled the cell into its corner.
+        // The grid had not been allocated a size yet, so the cell was scrolled to the corner of the viewport.
         self.parts.grid.add_tick_callback(move |grid, _| {
             if grid.height() == 0 {
                 return glib::ControlFlow::Continue;
@@ -88,7 +88,7 @@ impl Binding {
     /// Sends the local selection to peers.
     pub(crate) fn publish_selection(&self) {
         if let Some(cursor) = self.cursor() {
-            // If busy, the session gets the next selection.
+            // If the session is busy, skip this update. The next selection change sends a new one.
             let _ = self.outgoing.handle().set_presence(SHEET, cursor);
         }
     }

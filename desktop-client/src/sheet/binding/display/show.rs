@@ -15,8 +15,8 @@ use crate::sheet::grid::model::{COLUMN_WIDTH, ROW_HEIGHT};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::tabs::Tab;
 
-/// Extra rows and columns loaded around the viewport: enough that scrolling needs new cells only every few
-/// frames, but not enough to drop a frame.
+/// Number of extra rows and columns loaded around the viewport. Large enough that scrolling only loads cells
+/// every few frames, and small enough that loading does not drop a frame.
 const MARGIN_ROWS: usize = 20;
 const MARGIN_COLS: usize = 5;
 
@@ -128,7 +128,7 @@ impl Binding {
         let home =
             target.filter(|(home, _)| self.parts.editor.is_editing() && *home == id).map(|(_, cell)| cell);
         if self.expects_reference() {
-            // The user is picking cells on it for the formula.
+            // The user is selecting cells on that sheet to reference in the formula.
             self.parts.editor.hide(self.parts.bar.content());
         } else {
             self.end_typing();
@@ -136,7 +136,7 @@ impl Binding {
         self.switch_to_sheet(id, home);
     }
 
-    /// Switches to a sheet and selects this cell, or else the first.
+    /// Switches to a sheet and selects the given cell, or the first cell by default.
     pub(crate) fn switch_to_sheet(self: &Rc<Self>, id: SheetId, cell: Option<CellKey>) {
         self.shown.replace(id);
         // The grid clamps its selection to its bounds and around merged cells, so load this sheet's layout
@@ -205,8 +205,8 @@ impl Binding {
         self.with_sheet(|_, sheet| values.used_extent(sheet)).unwrap_or_default()
     }
 
-    /// Loads cells into the grid: all of them with `anew`, otherwise only the missing ones, so scrolling pays
-    /// only for newly exposed rows and columns.
+    /// Loads cells into the grid. If `anew` is true, all cells are reloaded. Otherwise only missing cells are
+    /// loaded, so scrolling only processes newly exposed rows and columns.
     pub(crate) fn fill(&self, anew: bool) {
         let (rows, cols) = self.parts.grid.viewport();
         let before = if anew { LoadedRegion::default() } else { self.filled.borrow().clone() };
@@ -216,7 +216,7 @@ impl Binding {
         let filled = LoadedRegion::around(rows, cols, self.parts.grid.read(|model| model.marks.frozen));
         let values = self.values.borrow();
         let merges = self.with_sheet(|_, sheet| sheet.merged().clone()).unwrap_or_default();
-        // Between two visible rows, a filter may hide thousands.
+        // A filter may hide thousands of rows between two visible ones.
         let rows: Vec<usize> = self.parts.grid.read(|model| {
             let Range { start, end } = filled.rows;
             let frozen = model.rows.unhidden(0..filled.frozen.row.min(start));
@@ -276,7 +276,7 @@ impl Binding {
     }
 }
 
-/// Builds the axis layout. Hidden and custom-sized rows or columns are the exceptions.
+/// Builds the axis layout, with size overrides for hidden and resized rows or columns.
 fn axis(lines: &Dimension, size: f64) -> Axis {
     Axis::new(lines.len(), size, lines.sizes())
 }

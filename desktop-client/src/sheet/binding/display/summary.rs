@@ -8,8 +8,8 @@ use crate::sheet::binding::Binding;
 use crate::sheet::binding::formulas::errors::explain_error;
 
 impl Binding {
-    /// Sum, average and count of the selected numbers, or the selection size if there are none. For a single
-    /// error cell, its explanation.
+    /// Returns the sum, average and count of the selected numbers, or the size of the selection if it has no
+    /// numbers. If a single cell with an error is selected, returns an explanation of the error.
     pub(in crate::sheet) fn summary(&self) -> String {
         if !self.parts.grid.read(|model| model.extra_ranges().is_empty()) {
             // The sum would cover only the last range.

@@ -25,7 +25,8 @@ impl Binding {
         })
     }
 
-    /// Scrolls by the distance that all visible lines have shifted. Does not follow reordered lines.
+    /// Scrolls to compensate when all visible rows or columns have shifted by the same distance. Does not
+    /// compensate for reordering.
     pub(crate) fn restore_viewport(&self, before: AnchoredViewport) {
         if before.sheet != *self.shown.borrow() {
             return;

@@ -1,9 +1,10 @@
 //! Long-running document work, such as pasting 50,000 rows. It runs on another thread so the UI never
 //! freezes.
 //!
-//! The UI blocks briefly, which is enough for almost every edit to finish and appear immediately. Otherwise
-//! it resumes and shows the previous state. Further edits are queued until the document is returned: local
-//! ones first, then remote ones. An edit to cells that have since moved is rejected.
+//! The UI thread blocks briefly, which is long enough for almost every edit to finish and appear immediately.
+//! If the job takes longer, the UI resumes and shows the previous state. Further edits are queued until the
+//! job releases the document, and are then applied with local edits first. An edit to cells that have since
+//! moved is rejected.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -28,7 +29,7 @@ pub(crate) const MOVED: &str = msgid("Couldn’t apply your change because the c
 pub(crate) const NOT_DONE: &str =
     msgid("Your last change wasn’t applied because you can no longer edit this spreadsheet.");
 
-/// Maximum number of queued jobs. Only one holds the document; the others free memory.
+/// Maximum number of queued jobs. Only one job at a time uses the document; the rest just deallocate memory.
 const JOBS_MAX: usize = 64;
 
 /// Idle time after which the thread returns free memory to the OS.
@@ -40,11 +41,11 @@ const STACK_BYTES: usize = 8 * 1024 * 1024;
 type Job = Box<dyn FnOnce() + Send>;
 type Callback = Box<dyn FnOnce(&Rc<Binding>)>;
 
-/// The document's worker thread, and everything queued behind it.
+/// The document's worker thread and the edits that are waiting for it.
 pub(crate) struct BackgroundJobs {
     thread: mpsc::SyncSender<Job>,
-    /// Completes the current job. Numbered, because a later job may have started by the time completion is
-    /// signaled.
+    /// The current job's id and completion callback. The id is needed because a later job may have started by
+    /// the time completion is signaled.
     current: RefCell<Option<(u64, Callback)>>,
     begun: Cell<u64>,
     /// Local edits.
@@ -54,8 +55,8 @@ pub(crate) struct BackgroundJobs {
     pub(crate) timeout: Cell<Duration>,
 }
 
-/// The row and column order of the sheets as the user sees them. Positions refer to the same cells as long as
-/// it is unchanged.
+/// A snapshot of the displayed row and column order. As long as the order is unchanged, positions refer to
+/// the same cells.
 #[derive(Debug, Clone)]
 pub(crate) struct OrderSnapshot(Vec<(SheetId, Arc<Order>, Arc<Order>)>);
 
@@ -101,7 +102,7 @@ impl Drop for Binding {
 }
 
 impl Binding {
-    /// Returns true while another thread has the document.
+    /// Returns true while a background job is using the document.
     pub(in crate::sheet) fn is_busy(&self) -> bool {
         self.background.current.borrow().is_some()
     }
@@ -125,7 +126,8 @@ impl Binding {
         })
     }
 
-    /// Runs an action now or once the document is returned, provided its cells have not moved.
+    /// Runs an action immediately, or after the background job finishes, provided the affected cells have not
+    /// moved.
     pub(crate) fn when_idle(
         self: &Rc<Self>,
         places: OrderSnapshot,
@@ -138,7 +140,8 @@ impl Binding {
         }
     }
 
-    /// Variant for edits. The user may lose write permission before the document is returned.
+    /// Like [`Self::when_idle`], but for edits, since the user may lose write permission before the
+    /// background job finishes.
     pub(crate) fn edit_when_idle(
         self: &Rc<Self>,
         places: OrderSnapshot,
@@ -157,7 +160,8 @@ impl Binding {
         }
     }
 
-    /// Queues remote updates until the document is returned. Returns false if it is not lent out.
+    /// Queues remote updates until the background job finishes. Returns false if no job is using the
+    /// document.
     pub(crate) fn defer_updates(&self, updates: &[Bytes]) -> bool {
         let is_busy = self.is_busy();
         if is_busy {
@@ -166,8 +170,8 @@ impl Binding {
         is_busy
     }
 
-    /// Runs a job on the document's thread, followed by `then` on the UI thread. A slow job continues after
-    /// this returns. The document must not be in a background job.
+    /// Runs a job on the worker thread, then calls `then` on the UI thread. A slow job keeps running after
+    /// this function returns. Must not be called while another job is using the document.
     pub(crate) fn run_job<T: Send + 'static>(
         self: &Rc<Self>,
         job: impl FnOnce(&mut SheetDocument) -> T + Send + 'static,
@@ -204,7 +208,7 @@ impl Binding {
         });
     }
 
-    /// Makes all further edits wait for this job. Returns its number.
+    /// Starts a job that all subsequent edits must wait for. Returns the job id.
     fn begin_job(self: &Rc<Self>, end: impl FnOnce(&Rc<Binding>) + 'static) -> u64 {
         let number = self.background.begun.get() + 1;
         self.background.begun.set(number);
@@ -213,9 +217,9 @@ impl Binding {
         number
     }
 
-    /// Handles a value from another application or thread. Later edits wait for it to preserve order; if the
-    /// UI cannot wait, it is handled after them. The document must not be in a background job, and `sent`
-    /// must have a timeout.
+    /// Awaits a value from another application or thread and passes it to `then`. Later edits are queued to
+    /// preserve order, but if the UI cannot wait, they are applied first. Must not be called while a
+    /// background job is using the document, and `sent` must have a timeout.
     pub(crate) fn await_external<T: 'static>(
         self: &Rc<Self>,
         sent: impl Future<Output = T> + 'static,
@@ -239,7 +243,7 @@ impl Binding {
         });
     }
 
-    /// Blocks until the document is returned and all queued work is done.
+    /// Blocks until the background job and all queued work have finished.
     pub(crate) fn wait_until_idle(self: &Rc<Self>) {
         while self.is_busy() {
             self.finish_job(None);
@@ -278,7 +282,7 @@ fn worker_loop(jobs: &mpsc::Receiver<Job>) {
         while let Ok(job) = jobs.recv_timeout(IDLE_AFTER) {
             job();
         }
-        // The allocator does not do this on its own while idle.
+        // The allocator does not release memory automatically while the thread is idle.
         mimalloc::collect(true);
     }
 }

@@ -20,14 +20,14 @@ const HTML: &str = "text/html";
 /// Maximum HTML size to read, in bytes.
 const HTML_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// How long edits wait for each part of the clipboard.
+/// Timeout for reading each clipboard format. Edits are queued in the meantime.
 const ANSWER_WAIT: Duration = Duration::from_secs(5);
 
 /// Shown when reading the clipboard times out.
 const NO_ANSWER: &str = msgid("Couldn’t read the clipboard. Try copying again.");
 
 impl Binding {
-    /// Copies the selected cells. With `cut`, they stay in place until pasted.
+    /// Copies the selected cells. If `cut` is true, they are marked as cut but stay in place until pasted.
     pub(crate) fn copy(self: &Rc<Self>, cut: bool) {
         self.run(Operation::Copy { range: self.range_ref(), cut });
     }
@@ -52,14 +52,15 @@ impl Binding {
         }
     }
 
-    /// Pastes from the system clipboard: cells if they were copied here, otherwise a table, otherwise text.
+    /// Pastes from the system clipboard. Prefers cells copied in this app, then an HTML table, then plain
+    /// text.
     pub(crate) fn paste(self: &Rc<Self>) {
         if !self.editable.get() {
             return;
         }
         let (range, sheet) = (self.range(), self.shown.borrow().clone());
         let places = self.order_snapshot(&sheet);
-        // The user's latest copy may not have reached the clipboard yet.
+        // The most recently copied cells may not be on the clipboard yet.
         self.when_idle(places.clone(), move |binding| binding.paste_from_clipboard(sheet, range, places));
     }
 

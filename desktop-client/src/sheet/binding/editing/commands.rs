@@ -25,8 +25,8 @@ impl Binding {
         self.run_then(&sheet, operation, |_| {});
     }
 
-    /// Runs an operation, shows the outcome, and calls `then` unless it was rejected. A slow operation
-    /// completes after this returns.
+    /// Runs an operation, shows the result, and calls `then` unless the operation was rejected. A slow
+    /// operation completes asynchronously.
     pub(crate) fn run_then(
         self: &Rc<Self>,
         sheet: &SheetId,
@@ -68,7 +68,8 @@ impl Binding {
         if is_edit { self.edit_when_idle(places, run) } else { self.when_idle(places, run) }
     }
 
-    /// Runs a short operation, blocking if the document is in a background job. The caller shows the outcome.
+    /// Runs a short operation, blocking if a background job is using the document. The caller is responsible
+    /// for showing the result.
     pub(crate) fn run_now(
         self: &Rc<Self>,
         sheet: &SheetId,
@@ -99,7 +100,7 @@ impl Binding {
         )
     }
 
-    /// Publishes a command's edit and shows its effects.
+    /// Publishes the edit made by a command and updates the display.
     pub(crate) fn show_outcome(self: &Rc<Self>, outcome: CommandOutcome) {
         let CommandOutcome { edit, notices, copied, is_filtered_anew, selection: _, pages: _ } = outcome;
         self.publish(edit);
@@ -126,7 +127,7 @@ impl Binding {
         });
     }
 
-    /// The local user, as the editor sees them.
+    /// Returns the local user's details in the form that the editor expects.
     fn user(&self) -> EditorUser {
         self.set_year();
         EditorUser {
@@ -160,10 +161,11 @@ impl Binding {
         self.show(&edit.changes);
     }
 
-    /// Selects the cells a command specifies, unless the user has changed the selection from `before`.
+    /// Applies the selection requested by a command, unless the user has changed the selection so that it no
+    /// longer equals `before`.
     fn select_next(self: &Rc<Self>, sheet: &SheetId, before: Selection, next: Selection) {
         if *self.shown.borrow() == *sheet && self.selection() == before && !self.parts.editor.is_editing() {
-            // `Grid::select` would scroll to the far end of whole rows.
+            // `Grid::select` would scroll to the last column when entire rows are selected.
             self.parts.grid.update(|model| model.selection = model.merges.snap_selection(next));
             self.parts.grid.reveal(next.active);
             self.parts.grid.queue_draw();
@@ -172,7 +174,7 @@ impl Binding {
     }
 }
 
-/// The reason for a rejection, as a sentence.
+/// Returns a user-facing message explaining why a command was rejected.
 pub(crate) fn rejection_message(refusal: &CommandRejection) -> String {
     match refusal {
         CommandRejection::NotListed => tr("Choose a value from the list. Press Alt+↓ to open it.").into(),
@@ -196,7 +198,7 @@ fn notice_message(notice: CommandNotice) -> Option<String> {
             tr("The total in {cell} now includes the new value. Undo to leave it out."),
             &[("cell", &total.name())],
         ),
-        // The find bar shows it.
+        // This notice is shown in the find bar instead.
         CommandNotice::Replaced { .. } => return None,
     })
 }

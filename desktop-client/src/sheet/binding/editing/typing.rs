@@ -14,7 +14,7 @@ use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::cell_editor::CellEditOutcome;
 use crate::sheet::selection::{Position, Selection};
 
-/// Maximum entry text size known not to be truncated, in bytes. GTK truncates at 65,535.
+/// Maximum text size, in bytes, that is guaranteed to fit in an entry widget. GTK truncates at 65,535.
 const ENTRY_BYTES_MAX: usize = 65_530;
 
 /// Shown when the user loses write permission while editing a cell.
@@ -25,8 +25,8 @@ pub(crate) const NO_RIGHT: &str =
 pub(crate) const DELETED: &str = msgid("Someone deleted this cell while you were editing.");
 
 impl Binding {
-    /// Starts editing the active cell. `typed` replaces its content; without it, the existing content is
-    /// edited.
+    /// Starts editing the active cell. If `typed` is given, it replaces the cell's content. Otherwise the
+    /// existing content is edited.
     pub(crate) fn begin_typing(self: &Rc<Self>, typed: Option<&str>) {
         if !self.editable.get() {
             return;
@@ -122,7 +122,7 @@ impl Binding {
         let is_changed = self.offered.borrow().as_deref() != Some(&typed);
         let Some((sheet, at, before)) = self.current_target() else {
             if !typed.is_empty() && is_changed {
-                // In a deleted row or column, the text becomes a conflict.
+                // If the row or column was deleted, the typed text is recorded as a conflict.
                 self.store_later(typed);
             }
             self.end_edit();
@@ -132,7 +132,7 @@ impl Binding {
         // Pending edits are not reflected in `before`.
         let is_new = is_changed && (typed != before || self.is_busy());
         if is_new && !self.editable.get() {
-            // Keep the cell open so the user can copy the text.
+            // Keep the cell editor open so the user can copy the text.
             self.parts.bar.set_error(Some(tr(NO_RIGHT)));
             (self.report)(BindingEvent::Message(tr(NO_RIGHT).into()));
             return false;
@@ -166,7 +166,7 @@ impl Binding {
         true
     }
 
-    /// Ends the edit and stores its text once the document is returned.
+    /// Ends the edit and stores the text after the background job finishes.
     fn store_later(self: &Rc<Self>, typed: String) {
         let Some((sheet, key)) = self.target.borrow().clone() else { return };
         // Only formulas refer to cells by position.
@@ -197,7 +197,7 @@ impl Binding {
             };
             match edited {
                 Ok(outcome) => binding.show_outcome(outcome),
-                // The cell is already closed, so return the text to the user along with the reason.
+                // The cell editor is already closed, so show the user the unsaved text along with the error.
                 Err(why) => {
                     (binding.report)(BindingEvent::Message(tr!("{why} You typed: {typed}", why, typed)))
                 }
@@ -206,7 +206,8 @@ impl Binding {
         self.show_target();
     }
 
-    /// The formula bar's cell: its sheet, current position, and content as typed. `None` if it was deleted.
+    /// Returns the sheet, current position and raw input of the cell shown in the formula bar, or `None` if
+    /// the cell was deleted.
     fn current_target(&self) -> Option<(SheetId, Position, String)> {
         let (id, key) = self.target.borrow().clone()?;
         let replica = self.replica.borrow();

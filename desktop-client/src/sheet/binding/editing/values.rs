@@ -1,4 +1,4 @@
-//! Actions that need formula results, such as sorting, and wait until they are calculated.
+//! Defers actions that need formula results, such as sorting, until recalculation has finished.
 
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
@@ -23,8 +23,8 @@ const TOO_SLOW: &str = msgid("Formulas are still being calculated. Try again in 
 type ValuesCallback = Box<dyn FnOnce(&Rc<Binding>, &Values, Selection)>;
 
 impl Binding {
-    /// Runs `act` once the document is returned and its formulas are calculated, passing the values and the
-    /// position of `cells` at that time. Later edits, including remote ones, queue behind it.
+    /// Runs `act` once any background job and recalculation have finished, passing the computed values and
+    /// the updated position of `cells`. Later edits, including remote ones, are queued until then.
     pub(crate) fn with_values(
         self: &Rc<Self>,
         cells: Selection,
@@ -50,12 +50,12 @@ impl Binding {
         }
     }
 
-    /// The latest values. Those on screen may lag slightly.
+    /// Returns the latest computed values, which may be slightly newer than the displayed ones.
     pub(crate) fn latest_values(&self) -> Arc<Values> {
         self.evaluator.borrow().as_ref().map_or_else(Arc::default, EvaluatorClient::values)
     }
 
-    /// All formula values, if they reflect every edit.
+    /// Returns all formula values if they are up to date with every edit.
     fn settled_values(&self) -> Option<Arc<Values>> {
         let evaluator = self.evaluator.borrow();
         evaluator.as_ref().map_or_else(|| Some(Arc::default()), |one| one.wait(Duration::ZERO))

@@ -19,7 +19,7 @@ const OFFERED_MAX: usize = 7;
 /// The current suggestions.
 #[derive(Debug, Default)]
 pub(crate) struct Suggestions {
-    /// Each name with a short description. Functions end in `(`.
+    /// The suggested names, each with a short description. Function names end in `(`.
     names: Vec<(String, String)>,
     chosen: usize,
     /// Character offset of the name being typed.
@@ -29,14 +29,14 @@ pub(crate) struct Suggestions {
 }
 
 impl Binding {
-    /// Watches the text and caret of both entries.
+    /// Watches for text and caret changes in the cell editor and the formula bar.
     pub(crate) fn attach_help(self: &Rc<Self>) {
         let binding = Rc::downgrade(self);
         let follow = move || {
             if let Some(binding) = binding.upgrade() {
                 binding.show_formula();
                 if binding.formula_layout.borrow().is_some() {
-                    // The entry is still in the middle of its own change.
+                    // Defer this, because the entry widget is still processing the change.
                     gtk::glib::idle_add_local_once(move || binding.follow_formula_if_idle());
                 }
             }
@@ -49,7 +49,7 @@ impl Binding {
         }
     }
 
-    /// Colors the open formula's references and shows help for the caret position.
+    /// Colors the references in the formula being edited and shows help for the caret position.
     pub(crate) fn show_formula(self: &Rc<Self>) {
         let text = self.parts.text.text().to_string();
         let home = self.target.borrow().as_ref().map(|(sheet, _)| sheet.clone());
@@ -143,7 +143,7 @@ impl Binding {
         });
     }
 
-    /// Hides the help. It stays hidden for this text.
+    /// Hides the formula help until the text changes.
     fn close_help(&self, unwanted: Option<String>) {
         let unwanted = unwanted.or_else(|| self.helping.take().unwanted);
         self.helping.replace(Suggestions { unwanted, ..Suggestions::default() });

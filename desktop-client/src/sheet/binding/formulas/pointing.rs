@@ -39,12 +39,12 @@ impl Binding {
         true
     }
 
-    /// Points at the next cell in this direction, starting from the last reference or the edited cell.
-    /// Returns false if the formula does not expect a reference.
+    /// Inserts a reference to the next cell in the given direction, starting from the last reference or the
+    /// edited cell. Returns false if the formula does not expect a reference.
     pub(crate) fn point_at_next(self: &Rc<Self>, way: Direction, extend: bool) -> bool {
         let from = self.parts.grid.read(|model| model.pointed.unwrap_or(model.selection));
         let size = self.parts.grid.read(|model| model.size());
-        // A range shrinks to the cell at its moving end.
+        // Unless it is being extended, a range collapses to the cell at its moving end.
         let from = if extend { from } else { Selection::cell(from.extent) };
         self.point(from.move_by(way, 1, extend, size))
     }
@@ -77,7 +77,7 @@ impl Binding {
         }
     }
 
-    /// The entry with the caret: in the cell or in the formula bar.
+    /// Returns the entry widget that has the caret: either the cell editor or the formula bar.
     pub(crate) fn focused_entry(&self) -> &gtk::Entry {
         let bar = self.parts.bar.content();
         if entry_has_focus(bar) { bar } else { self.parts.editor.entry() }

@@ -11,19 +11,20 @@ use rustidocs_sheet::{Axis, CellKey, DimensionKey, SheetId, Workbook};
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::{Position, Selection};
 
-/// A formula that is being typed, with the ids of its cells.
-struct FormulaInProgress {
-    /// Its marks are the caret, and the start and end of the last reference inserted by pointing.
+/// A formula that is being typed, with the ids of the cells it references.
+struct FormulaDraft {
+    /// The formula text, with markers for the caret and for the start and end of the last reference inserted
+    /// in point mode.
     draft: Draft,
-    /// The corners of that reference's range.
+    /// The corners of the range last selected in point mode.
     pointed: Option<[CellKey; 2]>,
 }
 
-/// The selection, with the ids of its two rows and its two columns.
+/// The selection, with the ids of its first and last row and column.
 pub(crate) struct AnchoredSelection {
     sheet: SheetId,
     selection: Selection,
-    /// `None` if all of them are selected.
+    /// The ids of the rows at both ends of the selection, or `None` if all rows are selected.
     rows: Option<[DimensionKey; 2]>,
     cols: Option<[DimensionKey; 2]>,
 }
@@ -76,14 +77,14 @@ impl Binding {
         (self.report)(BindingEvent::Changed);
     }
 
-    /// Remembers the layout in which the open formula was written, before the workbook changes.
+    /// Records the sheet layout that the formula being edited refers to. Called before the workbook changes.
     pub(crate) fn pin_formula(&self) {
         if self.parts.editor.is_editing() && self.parts.text.text().starts_with('=') {
             self.formula_layout.borrow_mut().get_or_insert_with(|| self.replica.borrow().workbook().clone());
         }
     }
 
-    /// Updates the open formula's references, unless the user is typing one of them.
+    /// Updates the references in the formula being edited, unless the user is in the middle of typing one.
     pub(crate) fn follow_formula_if_idle(&self) {
         let is_typing = |layout: &Workbook| {
             let (text, caret) =
@@ -100,15 +101,15 @@ impl Binding {
         }
     }
 
-    /// Updates the open formula's references to their cells' current addresses.
+    /// Updates the references in the formula being edited to the cells' current addresses.
     pub(crate) fn follow_formula(&self) {
         if let Some(formula) = self.formula_layout.take().and_then(|layout| self.formula_in(&layout)) {
             self.follow_cells(&formula);
         }
     }
 
-    /// Parses the open formula using the addresses in `layout`.
-    fn formula_in(&self, layout: &Workbook) -> Option<FormulaInProgress> {
+    /// Parses the formula being edited, resolving addresses against `layout`.
+    fn formula_in(&self, layout: &Workbook) -> Option<FormulaDraft> {
         let text = self.parts.text.text();
         let (home, _) = self.target.borrow().clone()?;
         let caret = usize::try_from(self.focused_entry().position()).ok()?;
@@ -120,11 +121,11 @@ impl Binding {
             Some([key(frame.active)?, key(frame.extent)?])
         });
         let draft = Draft::new(&text, &[caret, start, end], layout, &home)?;
-        Some(FormulaInProgress { draft, pointed: corners })
+        Some(FormulaDraft { draft, pointed: corners })
     }
 
     /// Rewrites the formula if its cells' addresses have changed.
-    fn follow_cells(&self, formula: &FormulaInProgress) {
+    fn follow_cells(&self, formula: &FormulaDraft) {
         let Some((text, marks)) = formula.draft.rebase(self.replica.borrow().workbook()) else { return };
         let [caret, start, end] = marks[..] else { return };
         let is_unchanged = self.offered.borrow().as_deref() == Some(&*self.parts.text.text());

@@ -137,7 +137,7 @@ fn find_matches_displayed_text_and_wraps_around() {
         assert_eq!((find(FindEvent::Previous), fixture.active()), ("2 of 2".into(), at("C3")));
         assert_eq!((find(FindEvent::Words("42".into())), fixture.active()), ("1 of 1".into(), at("A5")));
         assert_eq!((find(FindEvent::Words("=40".into())), fixture.active()), ("No matches".into(), at("A5")));
-        // Other users' cells are found too, at their current position.
+        // Search also finds cells edited by other users, at their current positions.
         assert_eq!(find(FindEvent::Words("apple".into())), "1 of 2");
         fixture.sync_to_ben();
         fixture.remote_type_into("A9", "Apples");

@@ -55,7 +55,7 @@ fn edits_during_background_job_are_applied_in_order() {
 }
 
 #[test]
-fn sort_waits_for_remote_edit_and_its_values() {
+fn sort_waits_for_remote_edit_and_recalculation() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "3");
@@ -96,7 +96,7 @@ fn queued_edit_does_not_modify_moved_cells() {
 }
 
 #[test]
-fn closing_page_loses_no_edits() {
+fn closing_the_page_preserves_pending_edits() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         let held = hold(&fixture);
@@ -110,7 +110,7 @@ fn closing_page_loses_no_edits() {
 }
 
 #[test]
-fn typing_after_paste_is_applied_after_it() {
+fn typing_after_paste_is_applied_in_order() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.binding.parts.grid.clipboard().set_text("pasted\talso");
@@ -155,7 +155,7 @@ fn queued_formula_never_references_wrong_cells_on_other_sheet() {
 }
 
 #[test]
-fn loading_sheet_rejects_edits() {
+fn edits_are_rejected_while_sheet_is_loading() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.remote_type_into("A1", "Ben");

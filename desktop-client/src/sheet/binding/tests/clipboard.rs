@@ -151,7 +151,7 @@ fn other_apps_receive_displayed_text_and_exact_values() {
 }
 
 #[test]
-fn values_use_the_locale_of_each_user() {
+fn clipboard_values_respect_user_locale() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.set_locale("de_DE");
@@ -180,7 +180,7 @@ fn values_use_the_locale_of_each_user() {
             ("1234.5".into(), "05/14/2026".into())
         );
 
-        // An edit that changes nothing sends nothing.
+        // A no-op edit does not send an update.
         fixture.emit(GridEvent::Edit(None));
         fixture.end_edit(crate::sheet::cell_editor::CellEditOutcome::Commit(None));
         assert_eq!(fixture.sync_to_ben().0, 0);

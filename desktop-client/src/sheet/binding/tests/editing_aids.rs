@@ -11,7 +11,7 @@ use crate::ui::find_bar::FindEvent;
 use crate::ui::testing::on_display;
 
 impl SheetFixture {
-    /// Ana presses a key in an open cell. Returns true if it has a special meaning.
+    /// Ana presses a key in the cell editor. Returns true if the key was intercepted.
     fn press(&self, key: Key, modifiers: ModifierType) -> bool {
         self.binding.intercept_key(key, modifiers)
     }
@@ -73,7 +73,7 @@ fn enter_after_tabs_returns_to_starting_column() {
 }
 
 #[test]
-fn names_navigate_to_cells_on_any_sheet() {
+fn named_range_navigation_works_across_sheets() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.select(range("C2", "C4"));

@@ -11,7 +11,7 @@ use crate::sheet::selection::Selection;
 use crate::sheet::tabs::TabEvent;
 use crate::ui::testing::{on_display, wait_for};
 
-/// Ben with this selection, as Ana's session reports him.
+/// Builds the peer entry that Ana's session would report for Ben with the given selection.
 fn ben(selection: Value) -> Peer {
     Peer {
         client: 2,
@@ -21,7 +21,8 @@ fn ben(selection: Value) -> Peer {
     }
 }
 
-/// Ben with one cell selected on the first sheet, given by row and column id.
+/// Builds a peer entry for Ben with one cell selected on the first sheet. The cell is given by row and column
+/// id.
 fn ben_at(row: &str, col: &str) -> Peer {
     let place = json!({ "row": row, "col": col });
     ben(json!({ "sheetId": "s0", "anchor": place, "focus": place }))
@@ -113,7 +114,7 @@ fn peers_are_drawn_only_on_their_sheet() {
 }
 
 #[test]
-fn remote_selections_are_never_trusted() {
+fn invalid_remote_selections_are_handled_safely() {
     on_display(|| {
         let fixture = SheetFixture::new();
         let place = json!({ "row": "r1", "col": "nowhere" });

@@ -1,4 +1,4 @@
-//! Pointing at cells while a formula is typed, and scrolling below the last row.
+//! Tests for selecting cell references while typing a formula, and for scrolling past the last row.
 
 use rustidocs_sheet::{Axis, CellRange, Position};
 

@@ -1,5 +1,5 @@
-//! Randomly interleaved actions by Ana at the widgets and Ben remotely. The rendered cells always match the
-//! document, and both copies converge.
+//! Randomly interleaves Ana's UI actions with Ben's remote edits. The rendered cells must always match the
+//! document, and both replicas must converge.
 
 use std::time::Duration;
 

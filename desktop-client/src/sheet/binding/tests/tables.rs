@@ -69,7 +69,7 @@ fn collapsing_a_group_applies_to_all_users() {
 }
 
 #[test]
-fn autofill_move_and_freeze_work() {
+fn supports_autofill_moving_and_freezing() {
     on_display(|| {
         let fixture = table();
         fixture.type_into("C2", "1");

@@ -24,7 +24,7 @@ fn typing_in_a_cell_produces_a_single_edit() {
         );
         assert_eq!(fixture.bar(), "", "the next cell is empty");
 
-        // An edit that changes nothing sends nothing.
+        // A no-op edit does not send an update.
         fixture.select(Selection::cell(at("A1")));
         fixture.emit(GridEvent::Edit(None));
         assert_eq!(fixture.bar(), "12.5");
@@ -185,7 +185,7 @@ fn no_op_edit_preserves_concurrent_remote_edit() {
 }
 
 #[test]
-fn open_formula_keeps_referring_to_same_cells() {
+fn formula_being_edited_keeps_referring_to_same_cells() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A5", "=A1*2");
@@ -228,7 +228,7 @@ fn formula_bar_reflects_remote_edits_to_active_cell() {
 }
 
 #[test]
-fn formulas_show_standard_values_and_errors() {
+fn formula_cells_show_results_and_error_codes() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         for (cell, typed) in

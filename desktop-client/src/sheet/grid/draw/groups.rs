@@ -38,7 +38,7 @@ impl Model {
         })
     }
 
-    /// The action of the button at a point.
+    /// Returns the action for the group button at the given point.
     pub(in crate::sheet::grid) fn group_button_at(
         &self,
         x: f64,
@@ -70,7 +70,7 @@ impl GridFrame<'_> {
             Axis::Row => (self.y(0), self.height),
             Axis::Col => (self.x(0), self.width),
         };
-        // The first two numbers are coordinates along and across the axis.
+        // The first two arguments are the coordinates parallel and perpendicular to the axis.
         let draw = |along: f64, across: f64, long: f64, thick: f64| match axis {
             Axis::Row => fill(snapshot, &colors.header_text, across, along, thick, long),
             Axis::Col => fill(snapshot, &colors.header_text, along, across, long, thick),
@@ -84,7 +84,7 @@ impl GridFrame<'_> {
             if !group.collapsed {
                 let (from, to) =
                     (start + lines.offset(group.first), start + lines.offset(group.last + 1) - 4.0);
-                // A long group exceeds the renderers' coordinate range.
+                // Clip the bracket, because a long group would exceed the renderer's coordinate range.
                 let (from, to) = (from.max(-8.0), to.min(most + 8.0));
                 match axis {
                     Axis::Row => {

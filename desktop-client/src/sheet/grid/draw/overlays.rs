@@ -1,4 +1,4 @@
-//! Cell overlays: the open formula's references, notes, and the drop-down arrow.
+//! Cell overlays: notes, the drop-down arrow, and highlights for the references in the formula being edited.
 
 use std::ops::Range;
 

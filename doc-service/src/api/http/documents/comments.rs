@@ -5,7 +5,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Query;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use rustidocs_editor::comments::{ChangedThread, CommentCommand, ThreadList};
+use rustidocs_editor::comments::{CommentCommand, ThreadList, ThreadUpdate};
 use serde::Deserialize;
 use shared::names::DocumentId;
 use utoipa::IntoParams;
@@ -16,7 +16,8 @@ use crate::auth::{AccessDenied, AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::comments::CommentContext;
 
-/// Maximum command size, in bytes. Fits its three strings even with every character JSON-escaped.
+/// Maximum command size, in bytes. Large enough for a command's three strings even if every character is
+/// JSON-escaped.
 const COMMAND_BYTES_MAX: usize = 200_000;
 
 /// Query parameters for listing threads.
@@ -53,7 +54,7 @@ pub(crate) async fn list(
 #[utoipa::path(post, path = "/documents/{id}/comments", tag = "comments", operation_id = "change_comments",
     params(DocumentPath),
     request_body(content = CommentCommand, example = json!({"do": "add", "cell": "B2", "text": "Is this right?"})),
-    responses((status = 200, description = "Saved successfully.", body = ChangedThread)))]
+    responses((status = 200, description = "Saved successfully.", body = ThreadUpdate)))]
 pub(crate) async fn change(
     replicas: &Replicas,
     claims: &Claims,

@@ -1,8 +1,9 @@
 //! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: reads and writes by API clients.
 //! Requests for other subresources are delegated.
 //!
-//! The id in `/documents/{*id}` may contain slashes, so the router cannot distinguish these paths from it.
-//! They are intercepted first, and a slash in their id is `%2F`.
+//! The id in `/documents/{*id}` may contain slashes, so the router cannot tell these paths apart from a
+//! document id. They are therefore intercepted before routing, and slashes in their document id must be
+//! encoded as `%2F`.
 
 use std::sync::Arc;
 
@@ -33,7 +34,8 @@ use crate::auth::{AccessRole, Claims};
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, Idempotency, ReadOp, Rendering, WriteOp};
 use crate::replica::calls::schemas::{
-    AnyCommand, CommandResult, CommandResults, NewRows, NewValues, RangeValues, ReplaceResult,
+    AnyCommand, AppendRowsRequest, CommandResult, CommandResults, RangeValues, ReplaceResult,
+    WriteValuesRequest,
 };
 use crate::replica::calls::{ApiCall, CallResponse, Problem};
 
@@ -46,7 +48,7 @@ enum Resource<'a> {
     Edits,
     Content,
     Events,
-    /// The range.
+    /// The address of an embedded range.
     Excerpt(&'a str),
     Conflicts,
     Charts,
@@ -136,13 +138,14 @@ pub(crate) struct WriteConditions<'h> {
     idempotency_key: Option<&'h str>,
 }
 
-/// A task and its locale name.
+/// The task parsed from a request, with the name of the requested locale.
 type ParsedTask = Result<(ApiTask, Option<String>), HttpError>;
 
-/// Handles requests for these paths and passes all others through.
+/// Handles requests for document subresources and passes all other requests through.
 pub async fn intercept(State(replicas): State<Arc<Replicas>>, request: Request, next: Next) -> Response {
     let uri = request.uri().clone();
-    // This reads a document whose id happens to have such a suffix, like `notes/content`.
+    // With `format=`, the request reads a document whose id happens to end in a subresource name, such as
+    // `notes/content`.
     let has_format =
         uri.query().is_some_and(|query| query.split('&').any(|part| part.starts_with("format=")));
     match resource(uri.path()).filter(|_| !(has_format && request.method().is_safe())) {
@@ -159,7 +162,7 @@ pub async fn intercept(State(replicas): State<Arc<Replicas>>, request: Request, 
     }
 }
 
-/// Returns true for whole-file paths, which may take longer than other requests.
+/// Returns true for paths that transfer a whole file, which may take longer than other requests.
 pub(crate) fn is_content(path: &str) -> bool {
     matches!(
         resource(path),
@@ -225,7 +228,8 @@ impl<'h> WriteConditions<'h> {
         Ok(WriteConditions { if_match, idempotency_key })
     }
 
-    /// Applies the conditions to the call, given the request body.
+    /// Adds the `If-Match` condition and the idempotency key to `call`. The request body is used to recognize
+    /// retries.
     pub(crate) fn apply_to(self, mut call: ApiCall, parts: &Parts, body: &[u8]) -> Result<ApiCall, Problem> {
         let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
         let idempotency =
@@ -361,7 +365,7 @@ async fn read_content(
         .into_response())
 }
 
-/// Returns the acceptable formats, best first, and the query.
+/// Returns the acceptable formats in order of preference, along with the parsed query.
 pub(crate) fn negotiate_content(parts: &Parts) -> Result<(Vec<Format>, ReadContentQuery), HttpError> {
     let query: ReadContentQuery = Query::try_from_uri(&parts.uri)?.0;
     let accept = header_str(&parts.headers, ACCEPT.as_str())?.unwrap_or("*/*");
@@ -370,7 +374,7 @@ pub(crate) fn negotiate_content(parts: &Parts) -> Result<(Vec<Format>, ReadConte
 
 /// Writes cells, starting at the first cell of the range.
 #[utoipa::path(put, path = "/documents/{id}/values/{range}", tag = "content", params(DocumentPath, RangePath, WriteQuery, WriteConditions),
-    request_body = NewValues,
+    request_body = WriteValuesRequest,
     responses((status = 200, description = "The changes were saved.", body = CommandResult)))]
 fn write_values(RangePath { range }: RangePath, parts: &Parts, body: &[u8]) -> ParsedTask {
     write_json(parts, body, |json| WriteOp::Values(range, json))
@@ -378,7 +382,7 @@ fn write_values(RangePath { range }: RangePath, parts: &Parts, body: &[u8]) -> P
 
 /// Appends rows after the last non-empty row.
 #[utoipa::path(post, path = "/documents/{id}/rows", tag = "content", params(DocumentPath, WriteQuery, WriteConditions),
-    request_body = NewRows,
+    request_body = AppendRowsRequest,
     responses((status = 200, description = "The changes were saved.", body = CommandResult)))]
 fn append_rows(parts: &Parts, body: &[u8]) -> ParsedTask {
     write_json(parts, body, WriteOp::Rows)
@@ -392,7 +396,7 @@ fn edit(parts: &Parts, body: &[u8]) -> ParsedTask {
     write_json(parts, body, WriteOp::Commands)
 }
 
-/// Replaces the content. Text is merged as a diff, and a Yjs update is applied.
+/// Replaces the document's content. Text is merged as a diff, while a Yjs update is applied directly.
 #[utoipa::path(put, path = "/documents/{id}/content", tag = "content", params(DocumentPath, WriteContentQuery, WriteConditions),
     request_body(content(
         (String = "text/plain"), (String = "text/markdown"), (String = "text/csv"), (String = "text/tab-separated-values"),
@@ -436,7 +440,7 @@ fn accepted_formats(accept: &str) -> Vec<Format> {
             let quality: f32 = parts.find_map(|part| part.strip_prefix("q=")?.parse().ok()).unwrap_or(1.0);
             fits.then_some((name.matches('*').count(), quality))
         });
-        // The most specific range applies. Explicitly named formats win ties.
+        // The most specific media range takes precedence. Ties go to explicitly named formats.
         ranges.min_by_key(|(stars, _)| *stars).map(|(stars, quality)| (-(quality * 1e3) as i32, stars))
     };
     let mut formats: Vec<_> =
@@ -463,9 +467,9 @@ fn content_type(headers: &HeaderMap) -> Result<Format, HttpError> {
     })
 }
 
-/// Returns the revisions listed in `If-Match`. A tag that this service cannot have issued matches nothing.
+/// Returns the revisions listed in `If-Match`. An ETag that is not in this service's format never matches.
 fn revisions(if_match: Option<&str>) -> Option<Vec<u64>> {
-    // Compressing proxies make ETags weak.
+    // Proxies that compress responses turn strong ETags into weak ones.
     let revision =
         |tag: &str| u64::from_str_radix(tag.trim().trim_start_matches("W/").trim_matches('"'), 16).ok();
     if_match.filter(|tags| tags.trim() != "*").map(|tags| tags.split(',').filter_map(revision).collect())

@@ -66,8 +66,8 @@ struct CommandMessage {
 
 /// Streams a document: first its content, then each change.
 ///
-/// The data of each server-sent event is one `Event`. WebSocket clients receive them as text messages, and
-/// can send `{"request": 1, "commands": […]}`.
+/// The data of each server-sent event is one `Event`. WebSocket clients receive the events as text messages,
+/// and can send `{"request": 1, "commands": […]}`.
 ///
 /// # Errors
 ///
@@ -196,7 +196,7 @@ async fn serve(
     }
 }
 
-/// Sends events until the client disconnects or must be closed.
+/// Sends events until the client disconnects or the connection must be closed.
 async fn write(
     follower: &EventFollower,
     sink: &mut SplitSink<WebSocket, Message>,
@@ -216,7 +216,7 @@ async fn write(
     }
 }
 
-/// Handles the client's messages in order until it disconnects or must be closed.
+/// Handles the client's messages in order until the client disconnects or the connection must be closed.
 async fn read(
     replicas: &Replicas,
     authorization: &Authorization,

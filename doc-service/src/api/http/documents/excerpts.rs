@@ -30,7 +30,7 @@ pub(crate) struct ChartPath {
     pub(crate) chart: String,
 }
 
-/// Query parameters for these requests.
+/// Query parameters for embedded range and chart requests.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -61,7 +61,7 @@ impl WorkbookRequest<'_> {
     }
 }
 
-/// Reads cells as they appear in a text document.
+/// Reads a cell range as it appears when embedded in a text document.
 #[utoipa::path(get, path = "/documents/{id}/excerpts/{range}", tag = "content", operation_id = "read_excerpt",
     params(DocumentPath, RangePath, ExcerptQuery),
     responses((status = 200, description = "The cell values.", body = Excerpt)))]

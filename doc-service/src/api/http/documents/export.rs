@@ -39,7 +39,7 @@ pub(crate) const NOT_KEPT: &str = "x-not-kept";
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct DownloadQuery {
-    /// Any format of `/content` (default: `raw`), or `info` for the metadata.
+    /// Any format that `/content` supports (default: `raw`), or `info` for the metadata.
     #[param(pattern = "^(text|markdown|bundle|html|docx|csv|tsv|xlsx|json|raw|yjs|info)$")]
     format: Option<String>,
     /// The sheet name, for CSV and TSV.
@@ -53,7 +53,8 @@ pub struct DownloadQuery {
 ///
 /// # Errors
 ///
-/// Permission is denied, or the document does not exist, has no such format, or cannot be loaded right now.
+/// Permission is denied, or the document does not exist, does not support the format, or is temporarily
+/// unavailable.
 #[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
     params(DocumentPath, DownloadQuery), responses((status = 200, description = "The document.", content(
         (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),

@@ -48,9 +48,9 @@ struct ImportedDocument {
 enum NotImported {
     /// The first rows of a spreadsheet, for `preview`.
     Rows(Preview),
-    /// Returned for `lossless`.
+    /// Returned when `lossless` is set and the import would lose content.
     Losing {
-        /// Content that would be lost in a text document.
+        /// Content that would be lost by importing the file as a text document.
         not_kept: Losses,
     },
 }
@@ -60,8 +60,9 @@ enum NotImported {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ImportQuery {
-    /// The file name, such as `plan.docx`. With no name or a spreadsheet extension, the file becomes a
-    /// spreadsheet. Otherwise it becomes a text document, or one per note in a zip file.
+    /// The file name, such as `plan.docx`. If the name is omitted or has a spreadsheet extension, the file is
+    /// imported as a spreadsheet. Otherwise it is imported as a text document. A zip file produces one text
+    /// document per note.
     name: Option<String>,
     /// Do not create a text document if content would be lost.
     #[serde(default)]
@@ -115,7 +116,7 @@ pub async fn import(
     request: Request,
 ) -> Result<(StatusCode, Json<Value>), HttpError> {
     let Query(mut import) = query?;
-    // Browsers send `de-DE`.
+    // Browsers send locale names with a hyphen, such as `de-DE`.
     import.locale = import.locale.replace('-', "_");
     let locale = locale(Some(&import.locale).filter(|name| !name.is_empty()).map(String::as_str))?;
     let may_create =

@@ -28,15 +28,15 @@ pub(crate) struct ImagePath<'p> {
 
 /// A stored image.
 #[derive(Debug, Serialize, ToSchema)]
-struct UploadedImage {
-    /// Embed the image with `![words](url)`.
+struct ImageUploadResponse {
+    /// The image URL. Embed the image with `![words](url)`.
     address: String,
 }
 
 /// Uploads an image for a text document: PNG, JPEG, GIF or WebP. Does not change the text.
 #[utoipa::path(post, path = "/documents/{id}/pictures", tag = "content", operation_id = "add_picture",
     params(DocumentPath), request_body(content = Binary, content_type = "application/octet-stream"),
-    responses((status = 201, description = "The image was uploaded.", body = UploadedImage)))]
+    responses((status = 201, description = "The image was uploaded.", body = ImageUploadResponse)))]
 pub(crate) async fn add(
     service: &Service,
     claims: &Claims,
@@ -59,7 +59,7 @@ pub(crate) async fn add(
     }
     image_store(service)?.add_image(&meta, &picture, bytes).await?;
     let address = Embed::Picture(picture.name).url();
-    Ok((StatusCode::CREATED, Json(UploadedImage { address })).into_response())
+    Ok((StatusCode::CREATED, Json(ImageUploadResponse { address })).into_response())
 }
 
 /// Downloads an image from a text document.
@@ -75,7 +75,7 @@ pub(crate) async fn read(
     let found = DocumentImage::media_type_of(name).zip(bytes);
     let (media_type, bytes) =
         found.ok_or_else(|| HttpError::not_found("image not found in this document"))?;
-    // A name always refers to the same bytes.
+    // Images are immutable: a given name always refers to the same content.
     let headers = [(CONTENT_TYPE, media_type), (CACHE_CONTROL, "private, max-age=86400, immutable")];
     Ok((headers, bytes).into_response())
 }

@@ -21,12 +21,12 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use rustidocs_document::catalog::{DocumentListView, ListedDocument};
+use rustidocs_document::catalog::{DocumentListView, DocumentSummary};
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
-use super::{Caller, HttpError, NoQuery};
+use super::{Caller, EmptyQuery, HttpError};
 use crate::auth::AccessRole;
 use crate::auth::authorizer::ListScope;
 use crate::service::Service;
@@ -46,7 +46,7 @@ pub struct DocumentPath {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct DocumentList {
     /// The documents, most recently modified first.
-    documents: Vec<ListedDocument>,
+    documents: Vec<DocumentSummary>,
     /// The caller's role in the workspace.
     role: AccessRole,
     /// Whether the caller can create documents.
@@ -96,7 +96,7 @@ pub struct Rename {
 pub async fn create(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     body: Result<Json<NewDocument>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let Json(mut new) = body?;
@@ -106,7 +106,7 @@ pub async fn create(
 }
 
 /// Lists the workspace documents that the caller can read, most recently modified first. Also returns the
-/// caller's role in them, and whether the caller can create more.
+/// caller's role and whether the caller can create documents.
 ///
 /// # Errors
 ///
@@ -142,7 +142,7 @@ pub async fn list(
                 Err(error) => return Err(error.into()),
             };
             let role = service.auth.role(&claims, &id).await?;
-            let listed = meta.map(|meta| ListedDocument { meta, role, starred: false, excerpt: None });
+            let listed = meta.map(|meta| DocumentSummary { meta, role, starred: false, excerpt: None });
             (role, listed.into_iter().skip(offset).take(limit).collect())
         }
     };
@@ -161,7 +161,7 @@ pub async fn list(
 pub async fn rename(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Result<Path<String>, PathRejection>,
     body: Result<Json<Rename>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
@@ -170,7 +170,7 @@ pub async fn rename(
     if title.is_none() && folder.is_none() {
         return Err(HttpError::bad_request("the request body must include a title or a folder"));
     }
-    // Nothing is changed unless both are valid.
+    // Validate both the title and the folder before changing either.
     Catalog::build_meta(NewDocument {
         kind: "text".into(),
         title: title.clone(),
@@ -197,7 +197,7 @@ pub async fn rename(
 pub async fn delete(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;

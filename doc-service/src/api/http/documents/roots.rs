@@ -1,4 +1,4 @@
-//! `/roots/{ID}`: lists and removes document data other than its text or sheets.
+//! `/roots/{ID}`: lists and removes a document's Yjs root types other than its text or sheets.
 
 use std::sync::Arc;
 
@@ -7,13 +7,13 @@ use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use rustidocs_document::other_roots::{self, OtherRoots};
-use rustidocs_document::{BadUpdate, DocumentKind};
+use rustidocs_document::{DocumentKind, UpdateValidationError};
 use rustidocs_runtime::client::document::DocumentClient;
 use serde::Deserialize;
 use shared::names::DocumentId;
 
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::{AccessRole, Claims};
 use crate::room::save::initial_content::publish;
 use crate::room::save::load::EncodedDocument;
@@ -26,11 +26,11 @@ use crate::store::export::ExportError;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RemoveRootsQuery {
-    /// Clear only the root with this name, as listed.
+    /// Clear only the root type with this name, as returned by the list endpoint.
     name: Option<String>,
 }
 
-/// Lists the other roots of a document.
+/// Lists a document's Yjs root types other than its text or sheets.
 ///
 /// # Errors
 ///
@@ -41,19 +41,19 @@ pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
-    _: NoQuery,
+    _: EmptyQuery,
 ) -> Result<Json<OtherRoots>, HttpError> {
     let id = document_id(id)?;
     service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     Ok(Json(read(&service, &claims, &id, other_roots::list).await?))
 }
 
-/// Clears one or all of the other roots. Returns 204 once the edit is saved.
+/// Clears one or all of a document's extra Yjs root types. Returns 204 once the edit is saved.
 ///
 /// # Errors
 ///
-/// The caller is not an administrator, the root does not exist, or another app's document would be left
-/// empty.
+/// The caller is not an administrator, the root type does not exist, or the document was created by another
+/// app and would be left empty.
 #[utoipa::path(delete, path = "/roots/{id}", tag = "documents", operation_id = "remove_roots",
     params(DocumentPath, RemoveRootsQuery), responses((status = 204, description = "The roots were cleared.")))]
 pub async fn remove(
@@ -78,17 +78,17 @@ pub async fn remove(
         return Err(HttpError::bad_request(words));
     }
     publish(&DocumentClient::new(&service.client, &id), updates, claims.author().encode().into()).await?;
-    // Opening the document rewrites its state without the data.
+    // Opening the document rewrites its stored state without the removed data.
     let _ = service.directory.hold(&id).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Waits for a permit, then processes the current document's bytes.
+/// Waits for a permit, then processes the document's current encoded state.
 async fn read<T: Send + 'static>(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
-    make: impl FnOnce(DocumentKind, &[u8]) -> Result<T, BadUpdate> + Send + 'static,
+    make: impl FnOnce(DocumentKind, &[u8]) -> Result<T, UpdateValidationError> + Send + 'static,
 ) -> Result<T, CatalogError> {
     let turn = service.acquire_work_permit(claims).await?;
     let make = move |document: EncodedDocument| {

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
@@ -29,8 +29,8 @@ type Id = Result<Path<String>, PathRejection>;
 /// Body of `POST /copies/{ID}`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct NewCopy {
-    /// The copy's title. Defaults to the original's.
+pub struct CopyDocumentRequest {
+    /// The title of the copy. Defaults to the title of the original document.
     title: Option<String>,
 }
 
@@ -38,13 +38,13 @@ pub struct NewCopy {
 ///
 /// # Errors
 ///
-/// The caller has no document list, or cannot read this document.
+/// The caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(put, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was starred.")))]
 pub async fn star(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
     mark(&service, &claims, id, DocumentMark::Star, true).await
@@ -54,13 +54,13 @@ pub async fn star(
 ///
 /// # Errors
 ///
-/// The caller has no document list, or cannot read this document.
+/// The caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(delete, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The star was removed.")))]
 pub async fn unstar(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
     mark(&service, &claims, id, DocumentMark::Star, false).await
@@ -70,13 +70,13 @@ pub async fn unstar(
 ///
 /// # Errors
 ///
-/// The caller has no document list, or cannot read this document.
+/// The caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(put, path = "/recent/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was moved to the top of the recent list.")))]
 pub async fn opened(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
     mark(&service, &claims, id, DocumentMark::Opened, true).await
@@ -88,14 +88,14 @@ pub async fn opened(
 ///
 /// The caller cannot read the document or create one, the title is invalid, or the document cannot be loaded
 /// right now.
-#[utoipa::path(post, path = "/copies/{id}", tag = "documents", params(DocumentPath), request_body = NewCopy,
+#[utoipa::path(post, path = "/copies/{id}", tag = "documents", params(DocumentPath), request_body = CopyDocumentRequest,
     responses((status = 201, description = "The copy was created.", body = Meta)))]
 pub async fn copy(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
-    body: Result<Json<NewCopy>, JsonRejection>,
+    body: Result<Json<CopyDocumentRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let id = document_id(id)?;
     service.auth.require_role(&claims, &id, AccessRole::Read).await?;

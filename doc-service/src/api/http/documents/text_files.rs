@@ -1,4 +1,4 @@
-//! Imports text documents from files, and `/pastes/{ID}`: converts pasted HTML to Markdown.
+//! Imports text documents from files. Also serves `/pastes/{ID}`, which converts pasted HTML to Markdown.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, Request, State};
 use bytes::Bytes;
 use rustidocs_document::{DocumentKind, TextDocument};
-use rustidocs_files::losses::Lost;
+use rustidocs_files::losses::LossKind;
 use rustidocs_files::prose::{Note, Notes, pad_for_paste};
 use rustidocs_files::{Losses, process};
 use rustidocs_runtime::client::document::LogId;
@@ -31,7 +31,8 @@ use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct PasteContext {
-    /// The two characters before the paste position, used to add the blank lines that blocks need.
+    /// The two characters before the paste position. Used to decide whether to add blank lines around
+    /// Markdown blocks.
     #[serde(default)]
     before: String,
     /// The two characters after the paste position.
@@ -78,7 +79,8 @@ pub(crate) async fn paste(
     Ok(Json(PasteResult { markdown, not_kept: read.losses }))
 }
 
-/// Parses text documents under the caller's permit. Without an object store, images are dropped.
+/// Parses text documents while the caller holds a permit. Images are dropped if no object store is
+/// configured.
 pub(crate) async fn read(
     service: &Service,
     claims: &Claims,
@@ -86,12 +88,13 @@ pub(crate) async fn read(
 ) -> Result<Notes, HttpError> {
     let mut notes = run_with_permit(service, claims, move || read().map_err(HttpError::bad_request)).await?;
     if service.history.is_none() {
-        notes.losses.add(Lost::Pictures, notes.pictures.len());
+        notes.losses.add(LossKind::Pictures, notes.pictures.len());
     }
     Ok(notes)
 }
 
-/// Creates one text document per note, or none at all. The id and title in `wanted` apply to a single note.
+/// Creates one text document per note. If any fails, none are created. The id and title in `wanted` are only
+/// used if there is exactly one note.
 pub(crate) async fn create(
     service: &Arc<Service>,
     claims: &Claims,
@@ -133,7 +136,7 @@ pub(crate) async fn create(
         };
         let outcome = all.await;
         for meta in metas.iter().take(if outcome.is_ok() { 0 } else { count }) {
-            // Trashing also removes the images, but requires the object store.
+            // Moving a document to the trash also removes its images, but requires the object store.
             if service.delete(&meta.id, &claims).await.is_err() {
                 service.catalog.delete(meta).await?;
             }

@@ -1,5 +1,5 @@
-//! `/trash`: list, restore and permanently delete. Only users who could have deleted a document see it there.
-//! Anyone who could read it can ask whether it is in the trash.
+//! `/trash`: lists, restores and permanently deletes trashed documents. A document is only listed for users
+//! who had permission to delete it. Anyone who had read access can check whether it is in the trash.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use shared::names::DocumentId;
 use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::{AccessRole, Claims};
 use crate::replica::calls::versions::{history, undelete};
 use crate::service::Service;
@@ -39,7 +39,7 @@ pub struct TrashList {
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
 ) -> Result<Json<TrashList>, HttpError> {
     let _turn = service.acquire_work_permit(&claims).await?;
     Ok(Json(TrashList { documents: find(&service, &claims, None, AccessRole::Admin).await? }))
@@ -49,14 +49,14 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// The document is not in the trash or the caller had no access to it, which return the same error. Or the
-/// object store is unavailable.
+/// The document is not in the trash, the caller had no access to it, or the object store is unavailable. The
+/// first two cases return the same error.
 #[utoipa::path(get, path = "/trash/{id}", tag = "versions", operation_id = "trash_status",
     params(DocumentPath), responses((status = 200, description = "It is in the trash.", body = TrashStatus)))]
 pub async fn status(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<Json<TrashStatus>, HttpError> {
     let _permit = service.acquire_work_permit(&claims).await?;
@@ -75,11 +75,11 @@ pub async fn status(
 pub async fn restore(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<Json<Meta>, HttpError> {
     let trashed = last_deleted(&service, &claims, &document_id(id)?, AccessRole::Admin).await?;
-    // A client disconnect must not leave this half done.
+    // Finish restoring the document even if the client disconnects.
     let restored = task::spawn(async move {
         let meta = undelete(&service, &claims, &trashed).await?;
         service.auth.audit.record(&claims, AuditAction::Restored, Some(&meta.id), &meta.title).await;
@@ -98,14 +98,14 @@ pub async fn restore(
 pub async fn purge(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     let (id, history) = (document_id(id)?, history(&service)?);
     let trashed = last_deleted(&service, &claims, &id, AccessRole::Admin).await?;
     history.remove_from_trash(&trashed).await?;
     service.auth.audit.record(&claims, AuditAction::DeletedForever, Some(&id), "").await;
-    // On failure, the next sweep retries.
+    // If this fails, the next cleanup pass retries it.
     task::spawn(async move { service.history.as_ref()?.erase().await.ok() });
     Ok(StatusCode::NO_CONTENT)
 }

@@ -22,7 +22,8 @@ const ARRIVAL_DEADLINE: Duration = Duration::from_secs(30);
 #[schema(value_type = String, format = Binary)]
 pub struct Binary(pub Bytes);
 
-/// Acquires a permit, then receives the request's file. Concurrent uploads could exhaust memory.
+/// Acquires a permit, then receives the uploaded file. The permit prevents concurrent uploads from exhausting
+/// memory.
 pub(crate) async fn receive(
     service: &Service,
     claims: &Claims,

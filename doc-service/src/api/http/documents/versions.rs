@@ -1,5 +1,5 @@
-//! `/documents/{id}/versions` and `…/revert`: list, name, read, compare and restore versions. They expose
-//! deleted content, so all require the `write` role.
+//! `/documents/{id}/versions` and `…/revert`: list, name, read, compare and restore versions. Versions expose
+//! deleted content, so all of these endpoints require the `write` role.
 
 use axum::Json;
 use axum::body::{Body, to_bytes};
@@ -21,7 +21,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::DocumentPath;
 use super::content::{ReadContentQuery, WriteConditions, negotiate_content, response};
 use super::upload::Binary;
-use crate::api::http::{HttpError, NoQuery};
+use crate::api::http::{EmptyQuery, HttpError};
 use crate::auth::Claims;
 use crate::replica::Replicas;
 use crate::replica::calls::call::{ApiTask, WriteOp};
@@ -51,7 +51,7 @@ struct VersionsQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct ChangesQuery {
-    /// The version to compare with. If omitted, all content is attributed.
+    /// The version to compare with. If omitted, authorship is reported for the entire content.
     since: Option<String>,
 }
 
@@ -59,7 +59,7 @@ struct ChangesQuery {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct Revert {
-    /// The author, as listed in a version. A link represents everyone who used it.
+    /// The author, as shown in the version list. All users of a share link count as one author.
     author: Author,
     /// Revert edits made since this time, in Unix milliseconds.
     since: u64,
@@ -76,7 +76,7 @@ struct RestoreResult {
 /// Request to save the current content as a named version.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct NewVersion {
+struct CreateVersionRequest {
     #[schema(example = "Sent to the board", min_length = 1, max_length = 200)]
     name: String,
 }
@@ -113,7 +113,7 @@ pub(crate) async fn list(
 
 /// Saves the current content as a named version.
 #[utoipa::path(post, path = "/documents/{id}/versions", tag = "versions", operation_id = "name_version",
-    params(DocumentPath), request_body = NewVersion,
+    params(DocumentPath), request_body = CreateVersionRequest,
     responses((status = 201, description = "The version was saved.", body = NamedVersion)))]
 pub(crate) async fn name(
     service: &Service,
@@ -122,7 +122,7 @@ pub(crate) async fn name(
     parts: &Parts,
     body: Body,
 ) -> Result<Response, HttpError> {
-    let NewVersion { name } = read_json(parts, body).await?;
+    let CreateVersionRequest { name } = read_json(parts, body).await?;
     if name.trim().is_empty() || name.len() > VERSION_NAME_BYTES_MAX || name.contains(char::is_control) {
         return Err(Problem::invalid(format!(
             "the name must be a single line of 1 to {VERSION_NAME_BYTES_MAX} bytes"
@@ -189,13 +189,14 @@ pub(crate) async fn restore(
     VersionPath { version }: VersionPath<'_>,
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    Query::<NoQuery>::try_from_uri(&parts.uri).map(drop)?;
+    Query::<EmptyQuery>::try_from_uri(&parts.uri).map(drop)?;
     let (after, _, earlier) = versions::state(replicas.service(), claims, id, version).await?;
     let undone = RevertedEdits { after: (after.ms, after.sequence), by: None };
     roll_back(replicas, claims, id, (WriteOp::Restore(earlier.update), undone), parts).await
 }
 
-/// Reverts all edits by one user or link since a given time, as a new edit. Other users' work is preserved.
+/// Reverts all edits made by one user, or through one share link, since a given time. The revert is applied
+/// as a new edit, and other users' work is preserved.
 #[utoipa::path(post, path = "/documents/{id}/revert", tag = "versions", params(DocumentPath), request_body = Revert,
     responses((status = 200, description = "The edit was saved.", body = RestoreResult)))]
 pub(crate) async fn revert(
@@ -243,7 +244,7 @@ async fn roll_back(
 }
 
 async fn read_json<T: DeserializeOwned>(parts: &Parts, body: Body) -> Result<T, HttpError> {
-    Query::<NoQuery>::try_from_uri(&parts.uri).map(drop)?;
+    Query::<EmptyQuery>::try_from_uri(&parts.uri).map(drop)?;
     let body = to_bytes(body, HTTP_BODY_BYTES_MAX)
         .await
         .map_err(|_| HttpError::too_large("the request body is too large"))?;

@@ -12,7 +12,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use serde_json::{Value, json};
 use shared::names::{DEFAULT_WORKSPACE, workspace_key};
 
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::AccessRole;
 use crate::auth::claims::TokenScope;
 use crate::runtime::cluster_status;
@@ -26,24 +26,26 @@ const READINGS_MAX: Duration = Duration::from_secs(3);
 const SECRET_REASON: &str =
     "documents cannot be edited or saved right now; use a server-wide token to see details";
 
-/// Returns 200 if every primary has just saved a write, and 503 otherwise. Requires no token, so any monitor
-/// can call it. The reason contains cluster addresses, so only global administrators see it.
+/// Returns 200 if every primary has just saved a write, and 503 otherwise. Requires no token, so any
+/// monitoring system can call it. The failure reason contains cluster addresses, so it is only shown to
+/// global administrators.
 ///
 /// # Errors
 ///
-/// 503: the cluster cannot currently save.
+/// 503: the cluster is currently unable to save edits.
 #[utoipa::path(get, path = "/healthz", tag = "service", security(()),
     responses((status = 200, description = "The service is healthy and saving edits.", body = Object)))]
 pub async fn healthz(
     State(service): State<Arc<Service>>,
-    _: NoQuery,
+    _: EmptyQuery,
     caller: Result<Caller, HttpError>,
 ) -> Result<Json<Value>, HttpError> {
     let may_know = caller
         .is_ok_and(|Caller(claims)| service.auth.require_global_role(&claims, AccessRole::Admin).is_ok());
     match service.health.request_check().await {
         Ok(saved) => {
-            // Edits are saved without the object store, so its outage does not make the service unhealthy.
+            // Saving edits does not depend on the object store, so an object store outage does not make the
+            // service unhealthy.
             let versions = match service.history.as_ref().map(|history| history.store.is_unavailable()) {
                 Some(false) => "ok",
                 Some(true) => "the object store is unavailable",
@@ -73,7 +75,7 @@ pub async fn healthz(
 pub async fn metrics(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
 ) -> Result<impl IntoResponse, HttpError> {
     if claims.scope != TokenScope::Metrics {
         service.auth.require_global_role(&claims, AccessRole::Admin)?;
@@ -92,7 +94,8 @@ pub async fn metrics(
     Ok(([(CONTENT_TYPE, crate::runtime::metrics::MEDIA_TYPE)], text))
 }
 
-/// Returns the machines with their slots and replicas, and whether the cluster can survive losing any one.
+/// Lists the machines with their slots and replicas, and reports whether the cluster can survive the loss of
+/// any single machine.
 ///
 /// # Errors
 ///
@@ -102,7 +105,7 @@ pub async fn metrics(
 pub async fn cluster(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
 ) -> Result<Json<ClusterReport>, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     cluster_status::report(&service.client.config()).await.map(Json).map_err(HttpError::unavailable)

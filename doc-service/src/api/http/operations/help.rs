@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::http::header::HOST;
 
-use crate::api::http::NoQuery;
+use crate::api::http::EmptyQuery;
 use crate::service::Service;
 
 /// The help text, with placeholders for the service URL. It is plain text, so browsers do not interpret it.
@@ -95,7 +95,7 @@ For Redis clients, see doc-service/CONTROL.md
 ";
 
 /// Returns 200 and the list of endpoints.
-pub async fn text(State(service): State<Arc<Service>>, _: NoQuery, headers: HeaderMap) -> String {
+pub async fn text(State(service): State<Arc<Service>>, _: EmptyQuery, headers: HeaderMap) -> String {
     substitute_urls(TEXT, &headers, service.is_encrypted)
 }
 

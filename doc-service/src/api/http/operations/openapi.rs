@@ -9,7 +9,7 @@ use utoipa::openapi::{Content, Ref, ResponseBuilder};
 use utoipa::{Modify, OpenApi};
 
 use super::{health, webhooks};
-use crate::api::http::NoQuery;
+use crate::api::http::EmptyQuery;
 use crate::api::http::documents::{
     self, comments, conflicts, content, events, excerpts, files, images, roots, shortcuts, trash, versions,
 };
@@ -21,7 +21,7 @@ use crate::replica::calls::call::ProblemDetails;
 #[openapi(
     info(title = "RustiDocs",
         description = "Real-time collaborative editing for documents and spreadsheets."),
-    // Relative to this file, so it also works behind a proxy.
+    // The server URL is relative to `openapi.json`, so it also works behind a proxy.
     servers((url = ".")),
     paths(
         documents::list, documents::create, documents::export::read, documents::rename, documents::delete,
@@ -39,13 +39,13 @@ use crate::replica::calls::call::ProblemDetails;
         webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,
     ),
     components(schemas(ProblemDetails, rustidocs_files::Format)),
-    // No token is required on loopback without a secret.
+    // No token is required if the service listens on loopback and has no secret configured.
     security(("token" = []), ()),
     modifiers(&CommonComponents),
 )]
 pub(super) struct Api;
 
-/// Adds what all operations share: the token and the error format.
+/// Adds the components that all operations share: token authentication and the error format.
 struct CommonComponents;
 
 impl Modify for CommonComponents {
@@ -70,7 +70,7 @@ impl Modify for CommonComponents {
 }
 
 /// Returns the API description (OpenAPI 3.1). Requires no token.
-pub async fn description(_: NoQuery) -> impl IntoResponse {
+pub async fn description(_: EmptyQuery) -> impl IntoResponse {
     static JSON: LazyLock<String> = LazyLock::new(|| Api::openapi().to_json().unwrap_or_default());
     ([(CONTENT_TYPE, "application/json")], JSON.as_str())
 }

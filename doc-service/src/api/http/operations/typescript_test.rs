@@ -1,5 +1,5 @@
-//! Generates `web/src/generated` from the OpenAPI schemas and from Rust constants. If a file is out of date,
-//! its test rewrites it and fails once.
+//! Generates `web/src/generated` from the OpenAPI schemas and from Rust constants. If a generated file is out
+//! of date, the test regenerates it and fails, so the next run passes.
 
 use rustidocs_document::users::collaborator;
 use rustidocs_files::extensions;

@@ -10,11 +10,11 @@ use axum::http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::AccessRole;
 use crate::replica::calls::Problem;
 use crate::service::Service;
-use crate::store::webhooks::{NewWebhook, Webhook, WebhookError, WebhookStatus};
+use crate::store::webhooks::{CreateWebhookRequest, Webhook, WebhookError, WebhookStatus};
 
 /// All webhooks.
 #[derive(Debug, Serialize, ToSchema)]
@@ -32,7 +32,7 @@ pub struct WebhookList {
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
 ) -> Result<Json<WebhookList>, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     Ok(Json(WebhookList { webhooks: service.catalog.webhooks.list().await.map_err(Problem::from)? }))
@@ -43,13 +43,13 @@ pub async fn list(
 /// # Errors
 ///
 /// Permission is denied, a field is malformed, there are too many webhooks, or the cluster is unavailable.
-#[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = NewWebhook,
+#[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = CreateWebhookRequest,
     responses((status = 201, description = "The webhook was created.", body = Webhook)))]
 pub async fn add(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
-    body: Result<Json<NewWebhook>, JsonRejection>,
+    _: EmptyQuery,
+    body: Result<Json<CreateWebhookRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Webhook>), HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;
     match service.catalog.webhooks.add(body?.0).await {
@@ -73,7 +73,7 @@ pub async fn add(
 pub async fn remove(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     service.auth.require_global_role(&claims, AccessRole::Admin)?;

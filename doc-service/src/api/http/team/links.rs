@@ -13,7 +13,7 @@ use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::authorizer::now_s;
 use crate::auth::claims::{TokenScope, is_valid_user};
 use crate::auth::links::ShareLink;
@@ -59,7 +59,7 @@ pub struct LinkList {
 
 /// A newly created link.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct CreatedLink {
+pub struct CreateLinkResponse {
     #[serde(flatten)]
     link: ShareLink,
     /// The document's URL path, including the token.
@@ -78,14 +78,14 @@ type Id = Result<Path<String>, PathRejection>;
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
 ) -> Result<Json<LinkList>, HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let mut links = Vec::new();
     for link in service.auth.links.list(&id, now_s()).await? {
         match service.auth.link_role(&id, &link.id).await {
-            // Its creator no longer has access.
+            // The link's creator no longer has access.
             Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
             role => links.push(ShareLink { role: role?, ..link }),
         }
@@ -99,14 +99,14 @@ pub async fn list(
 ///
 /// Permission is denied, a field is malformed, or the link cannot be signed or stored.
 #[utoipa::path(post, path = "/links/{id}", tag = "rights", operation_id = "make_link", params(DocumentPath),
-    request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreatedLink)))]
+    request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreateLinkResponse)))]
 pub async fn make(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
     body: Result<Json<CreateLinkRequest>, JsonRejection>,
-) -> Result<(StatusCode, Json<CreatedLink>), HttpError> {
+) -> Result<(StatusCode, Json<CreateLinkResponse>), HttpError> {
     let id = authorize(&service, &claims, id).await?;
     let Json(CreateLinkRequest { role, name, expires }) = body?;
     let role: AccessRole = role.parse().map_err(HttpError::bad_request)?;
@@ -150,7 +150,7 @@ pub async fn make(
         ..Claims::unrestricted()
     });
     let token = token.ok_or_else(|| HttpError::unavailable("failed to sign the link"))?;
-    Ok((StatusCode::CREATED, Json(CreatedLink { link, address: address::path(Some(&id), &token) })))
+    Ok((StatusCode::CREATED, Json(CreateLinkResponse { link, address: address::path(Some(&id), &token) })))
 }
 
 /// Changes a link's role for everyone who has it, including connected users.

@@ -13,7 +13,7 @@ use shared::names::DEFAULT_WORKSPACE;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::api::http::documents::{DocumentPath, document_id};
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::claims::is_valid_user;
 use crate::auth::members::{MemberCredential, MemberError, Team};
 use crate::auth::{AccessDenied, AccessRole, Claims, address};
@@ -40,10 +40,10 @@ pub struct MemberList {
 /// Body of `POST /members`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct NewMember {
+pub struct CreateMemberRequest {
     #[schema(example = "Ben")]
     name: String,
-    /// The email address with which the user signs in at the identity provider.
+    /// The email address that the user signs in with at the identity provider.
     email: Option<String>,
     role: AccessRole,
     /// True for an API client, which gets a token instead of an invitation.
@@ -85,7 +85,7 @@ pub struct AuditQuery {
 pub struct AuditList {
     /// The entries, newest first.
     entries: Vec<AuditEntry>,
-    /// True if there may be older ones.
+    /// True if there may be older entries.
     more: bool,
 }
 
@@ -99,7 +99,7 @@ pub struct AuditList {
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
 ) -> Result<Json<MemberList>, HttpError> {
     require_member(&service, &claims)?;
     let told = |member: TeamMember| TeamMember {
@@ -117,16 +117,16 @@ pub async fn list(
 /// # Errors
 ///
 /// The caller is not an administrator, a field is malformed, or the email address is taken.
-#[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = NewMember,
+#[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = CreateMemberRequest,
     responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
-    body: Result<Json<NewMember>, JsonRejection>,
+    _: EmptyQuery,
+    body: Result<Json<CreateMemberRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     require_admin_or_self(&service, &claims, None)?;
-    let Json(NewMember { name, email, role, program }) = body?;
+    let Json(CreateMemberRequest { name, email, role, program }) = body?;
     check_name(&name)?;
     if email.as_ref().is_some_and(|email| program || !is_valid_user(email) || !email.contains('@')) {
         return Err(HttpError::bad_request(
@@ -147,13 +147,13 @@ pub async fn add(
 ///
 /// # Errors
 ///
-/// The caller is neither this user nor an administrator, or the user does not exist.
+/// The user does not exist, or the caller is neither that user nor an administrator.
 #[utoipa::path(post, path = "/members/{id}/invitations", tag = "rights", params(MemberPath),
     responses((status = 201, description = "Created successfully.", body = IssuedCredential)))]
 pub async fn invite(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
 ) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     let Path(id) = id?;
@@ -178,7 +178,7 @@ pub async fn invite(
 pub async fn change(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
     body: Result<Json<MemberChange>, JsonRejection>,
 ) -> Result<Json<TeamMember>, HttpError> {
@@ -223,7 +223,7 @@ pub async fn change(
 pub async fn remove(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
     let Path(id) = id?;
@@ -250,7 +250,7 @@ pub async fn remove(
 pub async fn share(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    _: NoQuery,
+    _: EmptyQuery,
     id: Id,
     body: Result<Json<Sharing>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
@@ -356,7 +356,8 @@ fn require_admin_or_self(service: &Service, claims: &Claims, member: Option<&str
     if is_allowed { Ok(()) } else { Err(AccessDenied::Role(AccessRole::Admin).into()) }
 }
 
-/// Ensures that an administrator always remains.
+/// Checks that the caller is an administrator acting on another member, so that at least one administrator
+/// always remains.
 fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> Result<(), HttpError> {
     require_admin_or_self(service, claims, None)?;
     if claims.member() == Some(member) {

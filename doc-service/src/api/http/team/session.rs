@@ -1,5 +1,5 @@
-//! `/session` and `/oidc`: member sign-in and sign-out. Browsers get the session in a cookie that scripts
-//! cannot read.
+//! `/session` and `/oidc`: member sign-in and sign-out. Browsers receive the session token in a cookie that
+//! scripts cannot read.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 
 use crate::api::http::caller::{ClientAddress, SESSION_COOKIE, cookie};
 use crate::api::http::operations::help::substitute_urls;
-use crate::api::http::{Caller, HttpError, NoQuery};
+use crate::api::http::{Caller, EmptyQuery, HttpError};
 use crate::auth::Claims;
 use crate::auth::members::Team;
 use crate::auth::sign_in::transport;
@@ -69,7 +69,7 @@ pub struct OidcQuery {
 /// Lists the available sign-in methods. Requires no token.
 #[utoipa::path(get, path = "/session", tag = "rights", operation_id = "sign_in_ways", security(()),
     responses((status = 200, description = "The available sign-in methods.", body = SignInMethods)))]
-pub async fn ways(State(service): State<Arc<Service>>, _: NoQuery) -> Json<SignInMethods> {
+pub async fn ways(State(service): State<Arc<Service>>, _: EmptyQuery) -> Json<SignInMethods> {
     Json(SignInMethods { oidc: service.oidc.is_some() })
 }
 
@@ -83,7 +83,7 @@ pub async fn ways(State(service): State<Arc<Service>>, _: NoQuery) -> Json<SignI
 pub async fn sign_in(
     State(service): State<Arc<Service>>,
     ClientAddress(from): ClientAddress,
-    _: NoQuery,
+    _: EmptyQuery,
     headers: HeaderMap,
     body: Result<Json<SignIn>, JsonRejection>,
 ) -> Result<Response, HttpError> {
@@ -103,13 +103,13 @@ pub async fn sign_in(
 ///
 /// # Errors
 ///
-/// The token is not a session, or has already expired. The cookie is still removed.
+/// The token is not a session token, or has already expired. The cookie is removed regardless.
 #[utoipa::path(delete, path = "/session", tag = "rights",
 responses((status = 204, description = "Signed out successfully.")))]
 pub async fn sign_out(
     State(service): State<Arc<Service>>,
     caller: Result<Caller, HttpError>,
-    _: NoQuery,
+    _: EmptyQuery,
     headers: HeaderMap,
 ) -> Response {
     let ended = async {
@@ -184,7 +184,8 @@ pub async fn oidc(
     }
 }
 
-/// Returns the document's path if it can be stored in a cookie, and the list's path otherwise.
+/// Returns the path to redirect to after sign-in: the document's path if it can be stored in a cookie,
+/// otherwise the path of the document list.
 fn return_path(path: Option<&str>) -> &str {
     let is_plain = |letter: char| letter.is_ascii_graphic() && !"\"\\,;".contains(letter);
     path.filter(|path| path.starts_with("/d/") && path.len() < 1_000 && path.chars().all(is_plain))

@@ -33,20 +33,21 @@ use crate::service::Service;
 /// Delay before retrying a document that cannot be opened yet.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// Maximum bytes buffered until the document is open: a few minutes of typing.
+/// Maximum number of bytes buffered while the document is opening. Enough for a few minutes of typing.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;
 
 /// How long before token expiry a fresh token is first requested.
 const TOKEN_ASKED_BEFORE: Duration = Duration::from_secs(30);
 
-/// No further refresh is requested once the token has less than this left.
+/// Stop requesting a new token once the current token's remaining lifetime drops below this value.
 const TOKEN_LEFT_MIN: Duration = Duration::from_secs(1);
 
-/// A client message, without its key. The sender is dropped once it is handled.
-pub(super) type FromClient = (Bytes, oneshot::Sender<()>);
+/// A client message with its key removed, and a channel sender that is dropped once the message has been
+/// handled.
+pub(super) type ClientMessage = (Bytes, oneshot::Sender<()>);
 
 /// A command for the socket writer.
-pub(super) enum ToSocket {
+pub(super) enum SocketMessage {
     /// Send this message.
     Frame(Message),
     /// Close the WebSocket. The provider reconnects and syncs all its documents.
@@ -60,8 +61,8 @@ pub(super) struct Document {
     pub(super) incoming: Arc<InboundLimiter>,
     pub(super) key: String,
     /// Closed when the client leaves.
-    pub(super) from_client: mpsc::Receiver<FromClient>,
-    pub(super) to_socket: mpsc::Sender<ToSocket>,
+    pub(super) from_client: mpsc::Receiver<ClientMessage>,
+    pub(super) to_socket: mpsc::Sender<SocketMessage>,
     /// Messages received before the document was open.
     pub(super) waiting: VecDeque<Bytes>,
     /// True between the client's step 1 and its next step 2. The provider then waits for confirmation that
@@ -69,7 +70,8 @@ pub(super) struct Document {
     pub(super) is_syncing: bool,
     /// Number of edits sent to the room.
     pub(super) sent: u64,
-    /// How many of those the provider no longer counts. Its count resets on each step 1.
+    /// Number of sent edits that the provider no longer tracks. The provider resets its counter on each sync
+    /// step 1.
     pub(super) uncounted: Arc<AtomicU64>,
     /// Dropped once the token is verified or the rejection has been sent.
     pub(super) checking: Option<oneshot::Sender<()>>,
@@ -98,12 +100,12 @@ impl Document {
         if reason.is_final() {
             reject(&self.to_socket, &self.key, &reason.message()).await;
             if self.has_expired {
-                // Some apps only fetch a token once the old one has expired. If the client resends the old
-                // one, nothing opens, so the request is not repeated.
+                // Some apps only fetch a new token after the old one has expired. If the client resends the
+                // expired token, the document is not reopened, so this request is not repeated.
                 let _ = send(&self.to_socket, &self.key, message::TOKEN).await;
             }
         } else {
-            let _ = self.to_socket.send(ToSocket::Close(reason)).await;
+            let _ = self.to_socket.send(SocketMessage::Close(reason)).await;
         }
     }
 
@@ -133,7 +135,7 @@ impl Document {
                         bytes += message.len() + size_of::<Bytes>();
                         if bytes > WAITING_BYTES_MAX {
                             let reason = CloseReason::ClusterAway("failed to open a document".into());
-                            let _ = self.to_socket.send(ToSocket::Close(reason)).await;
+                            let _ = self.to_socket.send(SocketMessage::Close(reason)).await;
                         } else {
                             // A slice would pin the whole socket read buffer.
                             self.waiting.push_back(Bytes::copy_from_slice(&message));
@@ -160,13 +162,14 @@ impl Document {
         message::token(&self.waiting.remove(at)?).map(str::to_owned)
     }
 
-    /// Relays until the client leaves, or must be closed for the returned reason.
+    /// Relays messages until the client leaves or the document must be closed. In the latter case, returns
+    /// the reason.
     async fn relay(&mut self, joined: RoomSession) -> Option<CloseReason> {
         let (mut authorization, mut permit, member, outbox) = joined;
         self.service.metrics.clients.inc();
         self.service.metrics.connections_total.inc();
         if !self.is_syncing {
-            // The client does not request the content.
+            // The client will not request the document content, so request it on the client's behalf.
             member.query(RoomQuery::Missing(StateVector::new())).await;
         }
         let mut connection = ConnectionState::new(authorization.permissions(), None, Instant::now());
@@ -193,7 +196,7 @@ impl Document {
                     Err(reason) => break reason,
                 },
             };
-            // The client stays in the room, so it misses nothing.
+            // The client stays in the room in the meantime, so it does not miss any updates.
             match authorize(&self.service, &self.incoming, &self.key, &token).await {
                 Ok(renewed) => (authorization, permit) = renewed,
                 Err(reason) => break Some(reason),
@@ -224,7 +227,8 @@ impl Document {
             }
             let permissions = authorization.permissions();
             if let Some(payload) = message::stateless(&message) {
-                // Apps act on these messages and cannot see the sender, so readers cannot send them.
+                // Apps act on stateless messages without being able to identify the sender, so read-only
+                // clients are not allowed to send them.
                 if permissions.write {
                     self.broadcast(payload, member).await?;
                 }
@@ -259,7 +263,7 @@ impl Document {
             };
             self.sent += outputs.iter().filter(is_edit).count() as u64;
             match execute(outputs.into_iter(), connection, member, outbox).await {
-                // A reader can keep its local edits, but they are never acknowledged as saved.
+                // A read-only client can keep its local edits, but they are never acknowledged as saved.
                 Ok(()) | Err(StopReason::Close(CloseReason::ReadOnly)) => {}
                 Err(StopReason::Close(reason)) => return Err(Some(reason)),
                 // The room's final message is already in the outbox.
@@ -287,10 +291,10 @@ impl Document {
     }
 }
 
-/// Requests a fresh token before this one expires. Repeats each time half the remaining time has passed,
-/// because the app may fail to get one or resend the old one.
+/// Requests a new token before the current one expires. The request is repeated whenever half of the
+/// remaining lifetime has elapsed, because the app may fail to obtain a new token or may resend the old one.
 async fn request_token_refresh(
-    to_socket: &mpsc::Sender<ToSocket>,
+    to_socket: &mpsc::Sender<SocketMessage>,
     key: &str,
     authorization: &Authorization,
 ) -> Infallible {
@@ -304,8 +308,8 @@ async fn request_token_refresh(
     }
 }
 
-/// Sends the client the reason this document was denied. Its other documents are unaffected.
-pub(super) async fn reject(to_socket: &mpsc::Sender<ToSocket>, key: &str, words: &str) {
+/// Tells the client why access to this document was denied. The client's other documents are unaffected.
+pub(super) async fn reject(to_socket: &mpsc::Sender<SocketMessage>, key: &str, words: &str) {
     for kind in [message::PERMISSION_DENIED, message::CLOSED] {
         let _ = send(to_socket, key, &message::with_text(kind, words)).await;
     }
@@ -325,12 +329,12 @@ async fn authorize(
     Ok((authorization, permit))
 }
 
-/// Writes what the room sends, until it closes the document for this client. Returns the reason, or `None` if
-/// the socket is gone.
+/// Forwards the room's messages to the client until the room closes the document for that client. Returns the
+/// close reason, or `None` if the socket is closed.
 async fn write(
     key: String,
     outbox: Outbox,
-    to_socket: mpsc::Sender<ToSocket>,
+    to_socket: mpsc::Sender<SocketMessage>,
     uncounted: Arc<AtomicU64>,
     own_sender: u64,
 ) -> Option<CloseReason> {
@@ -342,7 +346,7 @@ async fn write(
         };
         for frame in frames {
             let OutboxFrame::Message(message) = frame else {
-                to_socket.send(ToSocket::Frame(Message::Ping(Bytes::new()))).await.ok()?;
+                to_socket.send(SocketMessage::Frame(Message::Ping(Bytes::new()))).await.ok()?;
                 continue;
             };
             match protocol::Message::decode_long(&message) {
@@ -353,7 +357,8 @@ async fn write(
                 }
                 Ok(protocol::Message::Saved { edits, .. }) => {
                     saved = uncounted.load(Ordering::Relaxed).max(saved);
-                    // A reader has no edits to count. It gets this once everything it has is saved.
+                    // A read-only client has no edits to acknowledge. It receives this message once all the
+                    // content it has is saved.
                     for _ in 0..edits.saturating_sub(saved).max(u64::from(!may_write)) {
                         send(&to_socket, &key, message::SAVED).await?;
                     }
@@ -363,7 +368,7 @@ async fn write(
                 Ok(protocol::Message::Stateless { payload, .. }) => {
                     send(&to_socket, &key, &message::with_text(message::STATELESS, payload)).await?;
                 }
-                // The provider would mistake it for a rejected token.
+                // The provider would interpret this message as a token rejection.
                 Ok(protocol::Message::PermissionDenied(_)) | Err(_) => {}
                 Ok(_) if message.len() > LONG_MESSAGE_BYTES_MIN => {
                     for piece in split_message(message.clone()).await {
@@ -377,7 +382,7 @@ async fn write(
 }
 
 /// Sends the client a message for this document. Returns `None` if the socket is gone.
-async fn send(to_socket: &mpsc::Sender<ToSocket>, key: &str, message: &[u8]) -> Option<()> {
+async fn send(to_socket: &mpsc::Sender<SocketMessage>, key: &str, message: &[u8]) -> Option<()> {
     let frame = Message::Binary(message::frame(key, message));
-    to_socket.send(ToSocket::Frame(frame)).await.ok()
+    to_socket.send(SocketMessage::Frame(frame)).await.ok()
 }

@@ -1,5 +1,6 @@
-//! HocuspocusProvider frames: a key followed by a message. The key is the document name, optionally followed
-//! by a zero byte and a session. Most messages are y-websocket's. The rest start with these bytes.
+//! HocuspocusProvider frames. Each frame is a key followed by a message. The key is the document name,
+//! optionally followed by a zero byte and a session id. Most messages are the same as in y-websocket, and the
+//! rest start with the prefixes defined here.
 
 use bytes::Bytes;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string};
@@ -20,7 +21,7 @@ pub(super) const STATELESS: &[u8] = &[5];
 /// The document is closed. The service appends a reason string.
 pub(super) const CLOSED: &[u8] = &[7];
 
-/// One more client edit is saved. No payload.
+/// Acknowledges that one client edit has been saved. Has no payload.
 pub(super) const SAVED: &[u8] = &[8, 1];
 
 /// Splits a frame into key and message.

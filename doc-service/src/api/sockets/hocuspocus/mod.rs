@@ -25,7 +25,7 @@ use shared::limits::{
 use shared::protocol::lib0::NUMBER_MAX;
 use tokio::sync::{mpsc, oneshot};
 
-use self::document::{Document, FromClient, ToSocket};
+use self::document::{ClientMessage, Document, SocketMessage};
 use super::connection::{ConnectionState, Output, TICK_EVERY};
 use super::incoming::InboundLimiter;
 use super::rate::RateLimiter;
@@ -38,19 +38,20 @@ use crate::service::Service;
 /// Maximum key size in bytes: a document id plus a session. Every frame to the client repeats it.
 const KEY_BYTES_MAX: usize = DOCUMENT_ID_BYTES_MAX + 64;
 
-/// The read side of a client.
+/// The read half of a client connection.
 struct Client {
     service: Arc<Service>,
     incoming: Arc<InboundLimiter>,
-    to_socket: mpsc::Sender<ToSocket>,
+    to_socket: mpsc::Sender<SocketMessage>,
     /// Document tasks by frame key. A finished task stays until the client also closes the document, or its
     /// slot is needed.
-    documents: BTreeMap<String, mpsc::Sender<FromClient>>,
-    /// True if the client may have a provider whose key was dropped from `documents` for lack of space.
+    documents: BTreeMap<String, mpsc::Sender<ClientMessage>>,
+    /// True if an entry was evicted from `documents` to free up space, so the client may have a provider that
+    /// is no longer tracked.
     has_forgotten: bool,
 }
 
-/// Serves one client until it leaves or is closed.
+/// Serves one client until it disconnects or the service closes the connection.
 pub async fn serve(socket: WebSocket, incoming: Arc<InboundLimiter>, service: Arc<Service>) {
     let came_at = Instant::now();
     let (mut sink, mut stream) = socket.split();
@@ -78,27 +79,29 @@ pub async fn serve(socket: WebSocket, incoming: Arc<InboundLimiter>, service: Ar
     }
 }
 
-/// Writes until the client disconnects, or must be closed for the returned reason.
+/// Writes until the client disconnects or the connection must be closed. In the latter case, returns the
+/// reason.
 async fn write(
     metrics: &Metrics,
-    mut frames: mpsc::Receiver<ToSocket>,
+    mut frames: mpsc::Receiver<SocketMessage>,
     sink: &mut SplitSink<WebSocket, Message>,
 ) -> Option<CloseReason> {
     loop {
         match frames.recv().await? {
-            ToSocket::Frame(frame) => {
+            SocketMessage::Frame(frame) => {
                 if let Message::Binary(message) = &frame {
                     metrics.sent_bytes_total.inc_by(message.len() as u64);
                 }
                 sink.send(frame).await.ok()?;
             }
-            ToSocket::Close(reason) => return Some(reason),
+            SocketMessage::Close(reason) => return Some(reason),
         }
     }
 }
 
 impl Client {
-    /// Reads until the client disconnects, or must be closed for the returned reason.
+    /// Reads until the client disconnects or the connection must be closed. In the latter case, returns the
+    /// reason.
     async fn read(&mut self, stream: &mut SplitStream<WebSocket>) -> Option<CloseReason> {
         let now = Instant::now();
         // Tracks the WebSocket timeouts.
@@ -161,8 +164,8 @@ impl Client {
                 Output::Close(reason) if is_used => return Err(reason),
                 _ => return Err(CloseReason::BadAddress("no document is open on this connection".into())),
             };
-            // If the writer is gone, so is the client.
-            let _ = self.to_socket.send(ToSocket::Frame(frame)).await;
+            // If the writer task has exited, the client has disconnected.
+            let _ = self.to_socket.send(SocketMessage::Frame(frame)).await;
         }
         Ok(())
     }
@@ -205,8 +208,8 @@ impl Client {
         }
         let (to_document, from_client) = mpsc::channel(1);
         self.documents.insert(key.to_owned(), to_document);
-        // A provider sends no step 1 when it only replaces a rejected or expired token. When in doubt, send
-        // the content unrequested.
+        // A provider does not send sync step 1 when it is only replacing a rejected or expired token. If that
+        // may be the case, send the content without waiting for a request.
         let is_syncing = is_new && !self.has_forgotten;
         let (checking, checked) = oneshot::channel();
         let document = Document {
@@ -230,7 +233,8 @@ impl Client {
         };
         task::spawn(document.serve(token));
         if is_stranger {
-            // The data after the token may exceed the unauthenticated limit.
+            // Wait for the token check, because the data that follows may exceed the byte limit for
+            // unauthenticated clients.
             let _ = checked.await;
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Passes browser commands to the editor and reports the results.
+//! Passes web client commands to the editor and reports the results.
 
 use bytes::Bytes;
 use rustidocs_calc::view::print::PrintedPage;
@@ -13,11 +13,11 @@ use shared::protocol::StateVector;
 
 use super::super::request::RequestError;
 use super::super::tables::SavedFilter;
-use super::super::view_update::{ClipboardFormats, ShownNotice};
+use super::super::view_update::{ClipboardFormats, NoticeView};
 use super::view_updates::pair;
 use super::{SheetClientId, SheetSession};
 
-/// Maximum document space that an ordinary command needs, in bytes.
+/// Maximum number of bytes that an ordinary command can add to a document.
 const COMMAND_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 impl SheetSession {
@@ -32,7 +32,8 @@ impl SheetSession {
             self.check_capacity(&command.operation)?;
         }
         let Some(client) = self.clients.get_mut(&from) else { return Ok(()) };
-        // The browser shows the typed text until it gets a cell update, so send one even if nothing changed.
+        // The web client shows the typed text until it gets a cell update, so send one even if nothing
+        // changed.
         if let Operation::Type { at, .. } = &command.operation
             && *client.sheet == *command.sheet
             && let Ok(at) = SheetScope::new(self.document.workbook(), &command.sheet)?.cell(at)
@@ -42,7 +43,8 @@ impl SheetSession {
         let is_restoring = matches!(command.operation, Operation::Table(TableOperation::Restore(_)));
         let outcome =
             match rustidocs_editor::apply(&mut self.document, &self.values, &mut client.user, command) {
-                // The user did not request this, and the table may have been deleted since.
+                // Ignore errors from an automatic restore: the user did not request it, and the table may
+                // have been deleted in the meantime.
                 Err(_) if is_restoring => return Ok(()),
                 outcome => outcome?,
             };
@@ -76,7 +78,7 @@ impl SheetSession {
                     (n, "unlisted", "the value was entered, but is not in the cell's dropdown list".into())
                 }
             };
-            client.notify(ShownNotice { n, code, words });
+            client.notify(NoticeView { n, code, words });
         }
         let mut author = client.author.clone();
         author.name.get_or_insert_with(|| client.user.name.clone());
@@ -99,7 +101,7 @@ impl SheetSession {
             _ => COMMAND_BYTES_MAX,
         };
         if self.bytes + bytes > DOCUMENT_BYTES_MAX {
-            // Undone or overwritten edits only count until the document is re-encoded.
+            // Undone or overwritten edits only count toward the size until the document is re-encoded.
             self.bytes = self.missing(&StateVector::new()).ok_or(RequestError::Full)?.len();
         }
         if self.bytes + bytes > DOCUMENT_BYTES_MAX { Err(RequestError::Full) } else { Ok(()) }

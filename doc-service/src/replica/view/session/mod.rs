@@ -1,4 +1,4 @@
-//! The state of a spreadsheet open in browsers. Browser requests and room updates go in; edits and view
+//! The state of a spreadsheet open in web clients. Web client requests and room updates go in; edits and view
 //! updates come out. It has no socket, task or clock.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::users::AccessRole;
 use rustidocs_document::users::Author;
 use rustidocs_document::users::collaborator::Collaborator;
-use rustidocs_document::{ApplyOutcome, BadUpdate};
+use rustidocs_document::{ApplyOutcome, UpdateValidationError};
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{CommandLimits, CommandRejection, EditorUser};
 use rustidocs_runtime::time::{Duration, Instant};
@@ -24,7 +24,7 @@ use tokio::sync::Notify;
 use super::charts;
 use super::client::SheetClient;
 use super::layouts::Layouts;
-use super::request::{BrowserRequest, NumberedRequest, RequestError};
+use super::request::{BrowserRequest, RequestError, SequencedRequest};
 use super::summary::Summarizer;
 use super::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
@@ -36,11 +36,11 @@ mod commands;
 mod queries;
 mod view_updates;
 
-/// A browser's id within its spreadsheet. Never reused.
+/// A web client's id within its spreadsheet. Never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SheetClientId(u64);
 
-/// A view update that takes this long to build delays other browsers.
+/// A view update that takes this long to build delays other web clients.
 const FRAME_COSTLY: Duration = Duration::from_millis(1);
 
 /// Cooldown after such an update, as a multiple of its build time.
@@ -49,7 +49,7 @@ const FRAME_PAUSE_FACTOR: u32 = 4;
 /// Maximum age of `NOW()` and `TODAY()` in API reads.
 const CLOCK_AGE_MAX: Duration = Duration::from_secs(60);
 
-/// A spreadsheet and its browsers.
+/// A spreadsheet and its web clients.
 pub struct SheetSession {
     document: SheetDocument,
     /// Started when values are first needed.
@@ -128,7 +128,7 @@ impl SheetSession {
         }
     }
 
-    /// Adds a browser.
+    /// Adds a web client.
     ///
     /// # Errors
     ///
@@ -161,7 +161,7 @@ impl SheetSession {
         Ok(id)
     }
 
-    /// Changes a browser's permissions.
+    /// Changes a web client's permissions.
     pub fn set_permissions(&mut self, id: SheetClientId, permissions: Permissions) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.user.role = role(permissions);
@@ -171,7 +171,7 @@ impl SheetSession {
         }
     }
 
-    /// Removes a browser.
+    /// Removes a web client.
     pub fn leave(&mut self, id: SheetClientId) {
         if let Some(client) = self.clients.remove(&id) {
             self.people.leave(client.awareness_id);
@@ -181,7 +181,7 @@ impl SheetSession {
         }
     }
 
-    /// Returns true if no browser shows the document.
+    /// Returns true if no web client has the document open.
     pub fn is_unused(&self) -> bool {
         self.clients.is_empty()
     }
@@ -196,7 +196,7 @@ impl SheetSession {
         self.saved == self.made
     }
 
-    /// Disconnects all browsers.
+    /// Disconnects all web clients.
     pub fn close_all(&self, reason: &CloseReason) {
         self.clients.values().for_each(|client| client.view_outbox.close(reason.clone()));
     }
@@ -211,7 +211,7 @@ impl SheetSession {
         self.made
     }
 
-    /// Counts an edit that was made for another reason, such as an empty one.
+    /// Counts an edit that did not come from a command, such as an empty edit.
     pub fn count_edit(&mut self) {
         self.made += 1;
     }
@@ -250,13 +250,13 @@ impl SheetSession {
         self.online = online;
     }
 
-    /// Returns the update that a peer lacks. `None` if the document is broken.
+    /// Returns an update with the edits that a peer is missing, or `None` if the document is corrupt.
     pub fn missing(&self, known: &StateVector) -> Option<Vec<u8>> {
         self.document.document().encode_since(known).ok()
     }
 
     /// Applies updates from the room. Returns whether the workbook changed, and the result of each.
-    pub fn receive(&mut self, updates: &[&[u8]]) -> (bool, Vec<Result<ApplyOutcome, BadUpdate>>) {
+    pub fn receive(&mut self, updates: &[&[u8]]) -> (bool, Vec<Result<ApplyOutcome, UpdateValidationError>>) {
         let (changes, results) = self.document.apply(updates);
         self.bytes += updates.iter().map(|update| update.len()).sum::<usize>();
         self.on_changes(&changes);
@@ -297,9 +297,9 @@ impl SheetSession {
         self.evaluator.as_ref().is_none_or(|evaluator| evaluator.has_computed(generation))
     }
 
-    /// Executes a browser request with the latest formula values.
-    pub fn handle_request(&mut self, from: SheetClientId, asked: NumberedRequest) {
-        let NumberedRequest { n, layout_id, seen, request } = asked;
+    /// Executes a web client request with the latest formula values.
+    pub fn handle_request(&mut self, from: SheetClientId, asked: SequencedRequest) {
+        let SequencedRequest { n, layout_id, seen, request } = asked;
         if let Some(client) = self.clients.get_mut(&from) {
             client.user.seen = seen;
         }
@@ -342,7 +342,7 @@ impl SheetSession {
         }
     }
 
-    /// Invalidates what browsers must redraw, and starts recalculating dependent formulas.
+    /// Invalidates what web clients must redraw, and starts recalculating dependent formulas.
     fn on_changes(&mut self, changes: &[WorkbookChange]) {
         if changes.is_empty() {
             return;
@@ -442,14 +442,14 @@ impl SheetSession {
         }
     }
 
-    /// Sends browsers the collaborator list, if it has changed and is due.
+    /// Sends the collaborator list to web clients if it has changed and the minimum interval has elapsed.
     pub fn refresh_collaborators(&mut self, now_ms: u64) {
         if self.people.refresh_list(now_ms) {
             self.clients.values_mut().for_each(|client| client.stale.people = true);
         }
     }
 
-    /// Returns the browsers ready for an update: they have read the last one, and their cooldown is over.
+    /// Returns the web clients ready for an update: they have read the last one, and their cooldown is over.
     pub fn ready_clients(&self, now: Instant) -> Vec<SheetClientId> {
         let is_free = |client: &SheetClient| {
             client.rests_until.is_none_or(|end| end <= now) && client.view_outbox.is_free()
@@ -457,7 +457,7 @@ impl SheetSession {
         self.clients.iter().filter(|(_, client)| is_free(client)).map(|(id, _)| *id).collect()
     }
 
-    /// Builds a browser's next update, if anything has changed.
+    /// Builds a web client's next update, if anything has changed.
     pub fn send_update(&mut self, id: SheetClientId) {
         if let Some(view_update) = self.view_update(id)
             && let Ok(json) = serde_json::to_string(&view_update)
@@ -467,8 +467,8 @@ impl SheetSession {
         }
     }
 
-    /// Records how long a browser's update took. An expensive one triggers a cooldown, during which changes
-    /// accumulate, so no one can monopolize the spreadsheet by scrolling constantly.
+    /// Records how long a web client's update took. An expensive one triggers a cooldown, during which
+    /// changes accumulate, so no one can monopolize the spreadsheet by scrolling constantly.
     pub fn record_update_time(&mut self, id: SheetClientId, took: Duration, now: Instant) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.rests_until = (took >= FRAME_COSTLY).then(|| now + took * FRAME_PAUSE_FACTOR);
@@ -534,7 +534,7 @@ mod tests {
             let look = ViewRequest::Viewport { sheet: "s0".into(), rows: [row, row + 50], cols: [0, 9] };
             session.handle_request(
                 id,
-                NumberedRequest { n: 0, layout_id: None, seen: None, request: BrowserRequest::View(look) },
+                SequencedRequest { n: 0, layout_id: None, seen: None, request: BrowserRequest::View(look) },
             );
             assert_eq!(session.ready_clients(now + took * 3), [], "a pause of four times the message");
         }

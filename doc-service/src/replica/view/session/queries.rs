@@ -1,4 +1,4 @@
-//! Handles browser messages that do not modify the document.
+//! Handles web client messages that do not modify the document.
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::region::Region;
@@ -14,7 +14,7 @@ use super::super::client::BrowserViewport;
 use super::super::request::{TableQuery, ViewRequest};
 use super::super::search::Search;
 use super::super::tables::{Columns, FilterChoices, TableUpdate};
-use super::super::view_update::{RebasedDraft, ShownCell};
+use super::super::view_update::{CellView, RebasedDraft};
 use super::view_updates::pair;
 use super::{SheetClientId, SheetSession};
 
@@ -85,9 +85,11 @@ impl SheetSession {
             }
             ViewRequest::Draft { sheet, text: sent, marks } => {
                 let now = self.layouts.current(workbook);
-                // Without its layout, the formula is left unchanged and rejected on entry.
+                // If the formula's layout is no longer available, leave the formula unchanged. It will be
+                // rejected when the user enters it.
                 let Some(seen) = self.layouts.get(layout_id.unwrap_or(now)) else { return Ok(()) };
-                // The last offset starts a reference inserted by pointing, which is complete.
+                // The last offset marks the start of a reference that was inserted by selecting cells, so
+                // that reference is complete.
                 if matches!(marks, [_, caret, 0] if Draft::is_in_reference(&sent, caret, seen, &sheet)) {
                     return Ok(());
                 }
@@ -134,7 +136,7 @@ fn table_query(
             let longest = |col| {
                 let cells = values.longest(scope.sheet, col, FITTED_CELLS_MAX).into_iter();
                 let shown = |rendered| {
-                    ShownCell::from_rendered(rendered, Position { row: 0, col }, MEASURED_CHARS_MAX)
+                    CellView::from_rendered(rendered, Position { row: 0, col }, MEASURED_CHARS_MAX)
                 };
                 (col, cells.map(shown).collect())
             };

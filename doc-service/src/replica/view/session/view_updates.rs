@@ -1,18 +1,18 @@
-//! Builds a browser's next view update.
+//! Builds a web client's next view update.
 
 use rustidocs_sheet::{Position, Sheet, SheetProperties};
 
 use super::super::search::Search;
 use super::super::summary::SummaryDeferred;
 use super::super::view_update::{
-    ActionProgress, ActiveCellContent, CellNote, NumberChoice, ShownCell, ShownCollaborator, ShownName,
-    ShownRule, Sizes, Tab, ViewUpdate, ViewportData,
+    ActionProgress, ActiveCellContent, CellNote, CellView, CollaboratorView, NamedRangeView,
+    NumberFormatOption, RuleView, Sizes, Tab, ViewUpdate, ViewportData,
 };
 use super::{SheetClientId, SheetSession};
 use crate::replica::presence::UserPresence;
 
 impl SheetSession {
-    /// The next message for a browser. `None` if nothing has changed.
+    /// The next message for a web client. `None` if nothing has changed.
     pub(super) fn view_update(&mut self, id: SheetClientId) -> Option<ViewUpdate> {
         let client = self.clients.get_mut(&id)?;
         let mut view_update = ViewUpdate::default();
@@ -43,7 +43,7 @@ impl SheetSession {
         let values = &self.values;
         client.view.frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
         let chars_max = client.view.chars_max();
-        let cell = |at| ShownCell::from_cell(workbook, sheet, values, at, chars_max);
+        let cell = |at| CellView::from_cell(workbook, sheet, values, at, chars_max);
         if stale.tabs {
             let tab = |sheet: &Sheet| Tab {
                 id: sheet.id().to_string(),
@@ -55,7 +55,7 @@ impl SheetSession {
                 .filter(|it| *it != SheetProperties::default()),
             };
             view_update.sheets = Some(workbook.sheets().iter().map(tab).collect());
-            view_update.names = Some(ShownName::all(workbook));
+            view_update.names = Some(NamedRangeView::all(workbook));
         }
         view_update.sizes = stale.sizes.then(|| Sizes::from_sheet(sheet));
         view_update.tables = stale.tables;
@@ -70,7 +70,7 @@ impl SheetSession {
             let merges = client.view.find_merges(sheet);
             view_update.view = Some(ViewportData::from_sheet(workbook, sheet, values, &client.view, &merges));
         } else {
-            let empty = |at: Position| ShownCell { at: pair(at), ..ShownCell::default() };
+            let empty = |at: Position| CellView { at: pair(at), ..CellView::default() };
             view_update.cells =
                 stale.cells.into_iter().map(|at| cell(at).unwrap_or_else(|| empty(at))).collect();
         }
@@ -82,9 +82,9 @@ impl SheetSession {
                 },
             );
         }
-        view_update.rules = stale.rules.then(|| ShownRule::all(workbook, sheet));
+        view_update.rules = stale.rules.then(|| RuleView::all(workbook, sheet));
         if stale.formats {
-            view_update.formats = NumberChoice::all(&client.user.context.locale);
+            view_update.formats = NumberFormatOption::all(&client.user.context.locale);
         }
         view_update.cell_notes = (stale.view || stale.cell_notes)
             .then(|| CellNote::within(sheet, &client.view))
@@ -105,7 +105,7 @@ impl SheetSession {
                 client.pictures.update(workbook, sheet, values, &mut self.drawn);
         }
         if stale.people {
-            let shown = |present: &UserPresence| ShownCollaborator {
+            let shown = |present: &UserPresence| CollaboratorView {
                 name: present.person.name.clone(),
                 color: present.person.color.clone(),
                 range: present

@@ -132,7 +132,7 @@ fn jwks_tokens_must_be_issued_for_this_service() {
         role(&strict, &text(&mut issuer, "sign", mislabelled), "notes")
             .contains("not signed with a trusted key")
     );
-    // A new key works from its first token.
+    // The very first token signed with a new key is accepted.
     issuer.call("add", json!({ "kid": "new", "alg": "ES256" }));
     let fresh = text(&mut issuer, "sign", json!({ "kid": "new", "claims": claims(ours()) }));
     assert_eq!(role(&plain, &fresh, "notes"), "read");

@@ -99,7 +99,7 @@ async fn link_grants_its_role_on_every_service_until_revoked() {
     ben.wait_seen().await;
     ben.delete_first(1).await;
     cleo.wait_text("ello ").await;
-    // A reconnecting reader sends all known deletions. That is not an edit.
+    // A read-only client sends its entire delete set when it reconnects. This does not count as an edit.
     let mut cleo = Ws::with_doc(&second.address(), &link_socket_path(&reads), cleo.into_doc()).await;
     cleo.sync().await;
 
@@ -221,7 +221,7 @@ fn user_sees_only_their_documents_and_role() {
 }
 
 #[test]
-fn only_admins_see_why_saving_fails() {
+fn save_error_details_are_visible_only_to_admins() {
     let (mut stage, _) = stage();
     stage.cluster.node_mut(0).kill();
     let health = |token: &str| send_request(&stage.service, token, "GET", "/healthz", None);
@@ -277,7 +277,7 @@ async fn open_spreadsheets_are_limited_per_user() {
         let words = "too many open spreadsheets using your link or token, try again later";
         assert_eq!((closed.code, closed.reason.as_str()), (1013, words));
     }
-    // The spreadsheets stay open for a while, so they still count.
+    // The spreadsheets stay open for a while, so they still count toward the limit.
     open.clear();
     let clients = || send_request(&stage.service, &admin, "GET", "/metrics", None).body;
     wait::until("nobody is here", || clients().contains("\nrustidocs_clients 0\n"));

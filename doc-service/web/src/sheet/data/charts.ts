@@ -10,7 +10,7 @@ import type { Axis } from '../grid/axis'
 import { type Grid, HEAD } from '../grid/grid'
 import type { Model } from '../model'
 import { parseCellName, rangeName } from '../names'
-import type { ChartKind, DataLayout, ShownChart } from '../protocol'
+import type { ChartDescriptor, ChartKind, DataLayout } from '../protocol'
 import type { CellPosition, ChartChange, Command } from '../sync/requests'
 
 /** Minimum drag distance to move a chart, in pixels. */
@@ -28,12 +28,12 @@ const minSize = ({ chart }: RenderedChart): number => (isBare(chart.kind) ? 8 : 
 interface Handlers {
   /** Sends a command. Returns false if that is not possible. */
   dispatch: (command: Command) => boolean
-  /** Focus has left the cells. */
+  /** Called when focus moves from the cells to a chart. */
   onEnter: () => void
 }
 
 interface RenderedChart {
-  chart: ShownChart
+  chart: ChartDescriptor
   element: HTMLElement
   picture: HTMLImageElement
   problem: HTMLElement
@@ -47,7 +47,7 @@ export class Charts {
   readonly element = h('div', { class: 'grid-charts' })
   private readonly drawn = new Map<string, RenderedChart>()
   /** The charts as reported by the service. */
-  private told: ShownChart[] = []
+  private told: ChartDescriptor[] = []
   private canWrite = false
   /** True while waiting for a newly inserted chart. */
   private awaitsNew = false
@@ -67,8 +67,8 @@ export class Charts {
     this.element.classList.toggle('is-fixed', !canWrite)
   }
 
-  /** Shows these charts. Those sent without an image keep their old one. */
-  applyUpdate(charts: ShownChart[]): void {
+  /** Shows these charts. A chart that is sent without an image keeps its previous image. */
+  applyUpdate(charts: ChartDescriptor[]): void {
     this.told = charts
     const ids = new Set(charts.map(({ id }) => id))
     for (const [id, { element, picture }] of this.drawn) {
@@ -150,7 +150,7 @@ export class Charts {
     })
   }
 
-  private create(chart: ShownChart): RenderedChart {
+  private create(chart: ChartDescriptor): RenderedChart {
     const { id } = chart
     const picture = h('img', { alt: '', draggable: 'false' })
     const problem = h('p', { class: 'quiet' })
@@ -164,7 +164,7 @@ export class Charts {
         tabindex: 0,
         onfocusin: () => {
           this.on.onEnter()
-          // A cell that was being edited has taken the focus back.
+          // Refocus the chart if ending a cell edit moved focus back to the grid.
           if (!element.contains(document.activeElement)) element.focus({ preventScroll: true })
         },
         onpointerdown: event => {

@@ -32,7 +32,7 @@ export function openFilter(
       type: 'text',
       'aria-label': tables.limit,
       autocomplete: 'off',
-      // The service sends raw numbers but parses them as user input.
+      // The service sends numbers unformatted, but parses the numbers that it receives as user input.
       value: 'contains' in now || !hasComma ? (limits[index] ?? '') : (limits[index] ?? '').replace('.', ','),
     })
   const inputs = [input(0), input(1)]
@@ -46,7 +46,7 @@ export function openFilter(
       })
     },
   })
-  // Only some values are selected.
+  // Shows the select-all checkbox as indeterminate if only some values are selected.
   const mark = (): void => {
     all.indeterminate = all.checked && boxes.some(box => !box.checked)
   }

@@ -9,7 +9,7 @@ import type { CellPosition } from '../sync/requests'
 interface Handlers {
   /** Goes to a cell on the active sheet. */
   cell: (at: CellPosition) => void
-  /** Goes to a target that only the service can resolve, or names the selection. */
+  /** Navigates to a target that only the service can resolve, or defines a name for the selection. */
   name: (name: string) => void
   /** Returns focus to the grid. */
   focus: () => void

@@ -5,7 +5,7 @@ import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
 import { icon } from '../../ui/icons'
 import { isUsableName } from '../names'
-import type { ShownName } from '../protocol'
+import type { NamedRangeView } from '../protocol'
 
 interface Handlers {
   goTo: (name: string) => void
@@ -17,20 +17,20 @@ interface Handlers {
 const LENGTH_MAX = 500
 
 /** True if name box input is a new name for the selection rather than a navigation target. */
-export function isNewName(text: string, known: ShownName[]): boolean {
+export function isNewName(text: string, known: NamedRangeView[]): boolean {
   return isUsableName(text) && !known.some(({ name }) => name.toLowerCase() === text.toLowerCase())
 }
 
 /** Opens the list. `selected` is the default range for a new name. */
-export function openNames(names: ShownName[], selected: string, canWrite: boolean, on: Handlers): void {
-  const row = ({ name, formula }: ShownName): HTMLElement => {
+export function openNames(names: NamedRangeView[], selected: string, canWrite: boolean, on: Handlers): void {
+  const row = ({ name, formula }: NamedRangeView): HTMLElement => {
     const cells = h('input', {
       type: 'text',
       value: formula,
       readonly: !canWrite || formula.length >= LENGTH_MAX,
       'aria-label': messages.grid.cellsOf(name),
       spellcheck: 'false',
-      // Enter would add the new name.
+      // Intercept Enter, which would otherwise submit the form for adding a new name.
       onkeydown: event => {
         if (event.key !== 'Enter') return
         event.preventDefault()

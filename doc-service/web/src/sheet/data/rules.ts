@@ -5,7 +5,7 @@ import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
 import { icon } from '../../ui/icons'
 import { rangeName } from '../names'
-import type { ShownRule, Style, Test } from '../protocol'
+import type { RuleView, Style, Test } from '../protocol'
 import { PALETTE, swatch } from '../tools/formatting'
 
 interface Handlers {
@@ -31,9 +31,9 @@ const TESTS: Array<[Test, number]> = [
 ]
 
 /** Opens the dialog for these cells. */
-export function openRules(cells: string, rules: ShownRule[], on: Handlers): void {
+export function openRules(cells: string, rules: RuleView[], on: Handlers): void {
   const { conditions, colors } = messages.formatting
-  const item = ({ id, range: [top, left, bottom, right], test, values, fill }: ShownRule): HTMLElement => {
+  const item = ({ id, range: [top, left, bottom, right], test, values, fill }: RuleView): HTMLElement => {
     const place = rangeName([
       [top, left],
       [bottom, right],

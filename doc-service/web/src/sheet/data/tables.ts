@@ -8,7 +8,7 @@ import type { Grid } from '../grid/grid'
 import type { LineHandlers } from '../grid/handles'
 import { Outline } from '../grid/outline'
 import { type Model, rectangle } from '../model'
-import type { Axis, Columns, FilterChoices, SavedFilter, ShownCell, TableOperation } from '../protocol'
+import type { Axis, CellView, Columns, FilterChoices, SavedFilter, TableOperation } from '../protocol'
 import type { CellPosition, Command, Range, SheetRequest, Update } from '../sync/requests'
 import { openFilter } from './filter-popover'
 import { promptSort } from './sort-dialog'
@@ -48,14 +48,14 @@ export class Tables implements LineHandlers {
     if (columns !== undefined) this.columns = null
     if (choices !== undefined) this.choices = null
     if (longest === undefined) return
-    const maxWidth = (cells: ShownCell[]): number =>
+    const maxWidth = (cells: CellView[]): number =>
       Math.max(0, ...cells.map(({ text = '', bold }) => lengthOf(text, bold === true, true) + FIT_SPACE))
     this.send({ what: 'fit', widths: longest.map(([col, cells]) => [this.model.name([0, col])[1], maxWidth(cells)]) })
   }
 
   /**
-   * Sends the user's personal filters on a new connection. Input must not wait for this, as the connection
-   * may fail again.
+   * Resends the user's personal filters on a new connection. This must not block user input, because the
+   * connection may fail again.
    */
   restore(tell: Handlers['request']): void {
     for (const filter of this.kept) tell({ do: 'table', what: 'restore', ...filter })
@@ -74,8 +74,8 @@ export class Tables implements LineHandlers {
     const isControl = ctrlKey || metaKey
     const hasButton = filter !== null && filter.row === row && col >= filter.cols[0] && col <= filter.cols[1]
     const alone = altKey && !isControl
-    // Only entire rows and columns move. In a cell, these keys open its dropdown, and users press them even
-    // if it has none.
+    // Only entire rows and columns can be moved. In a cell, these keys open the dropdown list, and users may
+    // press them even if the cell has no list.
     if (alone && (key === 'ArrowUp' || key === 'ArrowDown') && this.model.isWhole('rows')) this.step('rows', key === 'ArrowUp')
     else if (alone && (key === 'ArrowLeft' || key === 'ArrowRight') && this.model.isWhole('cols'))
       this.step('cols', key === 'ArrowLeft')
@@ -194,7 +194,7 @@ export class Tables implements LineHandlers {
     this.on.dispatch({ do: 'table', sheet: this.model.view.sheet, ...operation })
   }
 
-  /** Changes the filter, or a read-only user's personal one. */
+  /** Changes the shared filter, or the user's personal filter if they have read-only access. */
   private change(command: Command & { do: 'table' }): void {
     if (this.on.canWrite()) this.on.dispatch(command)
     else this.on.request(command)

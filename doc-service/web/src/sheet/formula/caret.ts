@@ -4,7 +4,8 @@
 export type CaretContext =
   { kind: 'name'; start: number; letters: string } | { kind: 'arguments'; name: string; argument: number } | null
 
-// Square brackets nest only once, and `'` escapes a character in them. Anything unclosed runs to the end.
+// Square brackets can only be nested one level deep, and `'` escapes a character inside them. An unterminated
+// literal extends to the end of the text.
 const LITERAL = /"[^"]*"|'[^']*'|\[(?:'.|[^'[\]]|\[(?:'.|[^'[\]])*\])*\]|["'[].*/sy
 
 /** Returns the length of the string, quoted sheet name or table column specifier that starts at an offset. */
@@ -13,7 +14,7 @@ export function literalLength(formula: string, at: number): number | undefined {
   return LITERAL.exec(formula)?.[0].length
 }
 
-/** Returns true if a formula, given up to the caret, needs an operand next. */
+/** Returns true if an operand is expected next, given the formula text up to the caret. */
 export function expectsOperand(formula: string): boolean {
   const isInString = formula.split('"').length % 2 === 0
   return formula.trimStart().startsWith('=') && !isInString && /[=(,;:+\-*/^&<>{−×÷]$/.test(formula.trimEnd())
@@ -39,7 +40,7 @@ export function caretContext(formula: string): CaretContext {
       word = ''
     }
   }
-  // A name with a digit may be a cell reference; one with a $ always is.
+  // A name that contains a digit may be a cell reference. A name that contains $ is always a cell reference.
   if (/^[\p{L}_][\p{L}\p{N}_.]*$/u.test(word))
     return { kind: 'name', start: formula.length - word.length, letters: word.toUpperCase() }
   return innermost(open)

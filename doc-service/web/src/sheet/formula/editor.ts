@@ -10,14 +10,14 @@ import { expectsOperand } from './caret'
 import { FormulaHelp } from './help'
 import { cycleAbsolute } from './references'
 
-/** The cell being edited. Its ids are stable when others insert rows. */
+/** The cell being edited. Its row and column ids do not change when other users insert rows. */
 export interface Target {
   sheet: string
   cell: Cell
   at: CellPosition
-  /** The layout whose addresses the text uses. */
+  /** The layout that the cell references in the text refer to. */
   layout: number | undefined
-  /** What the user had seen before the editor covered the cell. */
+  /** A token identifying the values that were displayed before the editor opened over the cell. */
   seen: string | undefined
 }
 
@@ -26,21 +26,21 @@ export type Step = 'up' | 'down' | 'left' | 'right' | null
 
 interface Handlers {
   enter: (target: Target, text: string) => void
-  /** This key ended the edit. */
+  /** Called with the key that ended the edit. */
   onEnd: (target: Target, step: Step, key: string) => void
-  /** An arrow key picks the next cell to reference. */
+  /** Called when an arrow key selects the next cell to reference. */
   pointOn: (way: NonNullable<Step>, extend: boolean) => void
-  /** The formula bar has focus but does not have the cell's content yet. */
+  /** Called when the formula bar has focus but the cell's content has not loaded yet. */
   needsContent: () => void
-  /** The field needs repositioning. */
+  /** Called when the field needs to be repositioned. */
   onResize: () => void
-  /** The caret may have left a reference, so the formula can now be adjusted. */
+  /** Called when the caret moves. If it has left a reference, the formula can now be adjusted. */
   caretMoved: () => void
 }
 
 const ARROWS: Record<string, Step> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
 
-/** Manages both fields. */
+/** Manages the in-cell field and the formula bar. */
 export class Editor {
   readonly bar = h('textarea', {
     class: 'formula',
@@ -65,7 +65,7 @@ export class Editor {
   private offered: string | null = null
   /** True if editing in the bar started before the content loaded. */
   private isEarly = false
-  /** The last reference inserted by pointing at cells. */
+  /** The reference most recently inserted by selecting cells in the grid. */
   private pointed: { start: number; end: number; cells: Selection } | null = null
   private canWrite = false
   private caretSeen = 0
@@ -105,7 +105,7 @@ export class Editor {
   /** Shows the active cell's content, unless editing. `null` if not loaded yet. */
   show(target: Target | null, text: string | null): void {
     if (this.isEditing && (!this.isEarly || text === null)) return
-    // Any text there so far can only be IME input.
+    // Any text already in the formula bar must be IME input.
     this.set((text ?? '') + (this.isEarly ? this.bar.value : ''))
     this.isEarly = false
     this.target = target
@@ -129,7 +129,7 @@ export class Editor {
     this.help.show(this.field)
   }
 
-  /** Reopens rejected input. */
+  /** Reopens the editor with input that was rejected. */
   reopen(target: Target, text: string): void {
     this.target = target
     this.offered = null
@@ -156,8 +156,8 @@ export class Editor {
     if (!this.isEditing || this.target === null) return
     const [target, text, isNew] = [this.target, this.bar.value, this.mode === 'replace']
     this.stop()
-    // If nothing changed, preserve other users' edits. A string can look just like a typed number, so retyped
-    // input is always committed.
+    // Skip the commit if nothing changed, to preserve other users' edits. Retyped input is always committed,
+    // because a string can look identical to a number.
     if (isNew || text !== (this.offered ?? '')) this.on.enter(target, text)
     this.on.onEnd(target, step, key)
   }
@@ -172,12 +172,12 @@ export class Editor {
     return this.isEditing && (this.pointed !== null || expectsOperand(this.bar.value.slice(0, this.caret)))
   }
 
-  /** The range last inserted by pointing. */
+  /** The range most recently inserted into the formula by selecting cells. */
   get pointedAt(): Selection | null {
     return this.pointed?.cells ?? null
   }
 
-  /** Inserts a range reference. Without a sheet, it refers to the formula's own. */
+  /** Inserts a range reference. If no sheet is given, it refers to the sheet that contains the formula. */
   point(range: [CellPosition, CellPosition], sheet: string | null): void {
     const { start, end } = this.pointed ?? { start: this.caret, end: this.caret }
     const text = this.bar.value
@@ -191,7 +191,10 @@ export class Editor {
     this.help.show(field)
   }
 
-  /** Handles moved rows or columns. Returns a request for the new addresses if a formula is open. */
+  /**
+   * Handles moved rows or columns. If a formula is being edited, returns a request for its updated
+   * references.
+   */
   moveTo(layout: number): SheetRequest | null {
     const {
       target,

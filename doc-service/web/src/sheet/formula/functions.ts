@@ -1,5 +1,5 @@
-// Functions for formula autocomplete. The table is part of the formula code. The build strips its engine and
-// file format columns.
+// Functions for formula autocomplete. The function table is shared with the formula code, and the build
+// strips the columns used for the engine and file formats.
 
 import table from '../../../../../shared/sheet/src/formula/functions.tsv'
 import { locale } from '../../messages'

@@ -2,7 +2,7 @@
 
 import { messages } from '../../messages'
 import { fill, h, setAttribute } from '../../ui/dom'
-import type { ShownName } from '../protocol'
+import type { NamedRangeView } from '../protocol'
 import { caretContext, parameterAt } from './caret'
 import type { FormulaFunction } from './functions'
 
@@ -17,18 +17,20 @@ type Suggestions = Omit<FormulaFunction, 'parameters'> & { parameters: string[] 
 /** A list below the formula field. */
 export class FormulaHelp {
   readonly element = h('div', { class: 'formula-help', hidden: true, onpointerdown: event => this.onClick(event) })
-  /** Empty until loaded. The help text is large, so it never blocks opening. */
+  /**
+   * Empty until loaded. The help text is large, so it is loaded separately to avoid delaying the spreadsheet.
+   */
   private functions: FormulaFunction[] = []
   private offered: Suggestions[] = []
   private chosen = 0
   /** Start of the name that is being typed. */
   private start = 0
   private field: HTMLTextAreaElement | null = null
-  /** The input for which Escape dismissed the help. */
+  /** The input text at the time the user dismissed the help with Escape. */
   private unwanted: string | null = null
 
   /** User-defined names for ranges and formulas. */
-  names: () => ShownName[] = () => []
+  names: () => NamedRangeView[] = () => []
 
   /** `completed` is called after a name is inserted into a field. */
   constructor(private readonly onComplete: (field: HTMLTextAreaElement) => void) {}
@@ -54,7 +56,7 @@ export class FormulaHelp {
       const offered = isComplete ? [] : [...own, ...this.functions].filter(({ name }) => name.toUpperCase().startsWith(letters))
       this.start = start
       if (offered.length > 0) return this.suggest(offered.slice(0, OFFERED_MAX))
-      // It is a cell reference argument.
+      // There are no suggestions, so treat the text as a cell reference in an argument.
       place = caretContext(before.slice(0, start))
     }
     if (place?.kind === 'arguments') this.explain(place.name, place.argument)

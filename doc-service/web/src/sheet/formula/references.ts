@@ -1,4 +1,4 @@
-// Highlights an open formula's references in matching colors in the text and on the grid.
+// Highlights the references in the formula being edited, using matching colors in the text and on the grid.
 // `shared/sheet/src/formula/editing.tsv` keeps these rules in sync with the desktop app.
 
 import { FORMULA_BYTES_MAX, REFERENCE_COLORS, SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../../generated/constants'
@@ -120,7 +120,7 @@ export class References {
     if (before.length + model.referred.length > 0) this.grid.drawSelection()
   }
 
-  /** The cells to point at after an arrow key. */
+  /** Returns the cells to reference after an arrow key is pressed. */
   next(way: NonNullable<Step>, extend: boolean): Selection {
     const from = this.editor.pointedAt ?? { active: this.editor.cell!.at, extent: this.editor.cell!.at }
     const to = next(this.model, from.extent, way)

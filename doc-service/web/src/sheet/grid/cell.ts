@@ -1,7 +1,7 @@
 // Cell rendering.
 
 import { SHRINK_MAX } from '../../generated/constants'
-import type { Borders, ShownCell } from '../protocol'
+import type { Borders, CellView } from '../protocol'
 import { lineOf } from '../tools/formatting'
 
 /** Horizontal text padding in pixels. */
@@ -20,7 +20,7 @@ const FONTS = "system-ui, -apple-system, 'Segoe UI', Cantarell, 'Noto Sans', san
 /** Draws a cell. `room` returns the free width on each side, for overflowing text. */
 export function renderCell(
   element: HTMLElement,
-  shown: ShownCell | undefined,
+  shown: CellView | undefined,
   width: number,
   overflowSpace: () => [number, number],
 ): void {
@@ -47,7 +47,7 @@ export function renderCell(
   const [length, inside] = [lengthOf(text, bold === true, false, font) * scale, width - PADDING - indent]
   const isCut = number === true && length > inside
   const rounded = isCut && decimal !== undefined ? fitNumber(text, decimal, Math.floor((text.length * inside) / length)) : null
-  // A slightly smaller font is easier to read than an exponent.
+  // A slightly smaller font is easier to read than scientific notation.
   const shorter = rounded?.includes('E') && (inside - 1) / length >= SHRINK_MAX ? null : rounded
   // A truncated number would be misread.
   const share = isCut && shorter === null ? (inside - 1) / length : 1
@@ -73,11 +73,11 @@ export function renderCell(
   drawLines(element, borders)
 }
 
-/** Names with digits must be quoted, but generic families must not be. */
+/** Font names that contain digits must be quoted, but generic font families must not be. */
 const fontsOf = (font: string | undefined): string => font?.replace(/^[^,]*/, '"$&"') ?? FONTS
 
 /** Draws a cell's fill, which hides the gridlines, and its data bar. */
-function paint({ style }: HTMLElement, { fill, bar }: Pick<ShownCell, 'fill' | 'bar'>): void {
+function paint({ style }: HTMLElement, { fill, bar }: Pick<CellView, 'fill' | 'bar'>): void {
   style.setProperty('--light-fill', isColor(fill) ? fill : '')
   style.setProperty('--dark-fill', isColor(fill) ? darkFill(fill) : '')
   style.backgroundColor = style.borderColor = isColor(fill) ? 'var(--fill)' : ''
@@ -126,7 +126,8 @@ function drawLines(element: HTMLElement, borders: Borders | undefined): void {
 }
 
 function colorText(element: HTMLElement, color: string | undefined, fill: string | undefined): void {
-  // Keep explicit colors, as other apps do. Only the dark mode backgrounds were not chosen by a user.
+  // Keep explicit colors, as other apps do. Only adjust them for dark mode backgrounds, which the user did
+  // not choose.
   const own = isColor(color) ? color : isColor(fill) ? textColorOn(fill) : ''
   element.style.setProperty('--in-light', own)
   const behind = isColor(fill) ? darkFill(fill) : DARK_PAGE
@@ -134,7 +135,10 @@ function colorText(element: HTMLElement, color: string | undefined, fill: string
   element.style.setProperty('--in-dark', inDark)
 }
 
-/** A fill in dark mode, as in the desktop app. Pale colors keep their hue but turn dark, and white becomes the background. */
+/**
+ * Converts a fill color for dark mode, as the desktop app does. Pale colors are darkened but keep their hue,
+ * and white becomes the background color.
+ */
 function darkFill(fill: string): string {
   const color = parts(fill)
   const shift = (Math.max(...color) + Math.min(...color) - 1) * (1 - parts(DARK_PAGE)[1]!)

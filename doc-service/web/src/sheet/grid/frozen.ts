@@ -2,7 +2,10 @@
 
 import type { Model } from '../model'
 
-/** Maximum fraction of the grid for frozen panes. In a smaller window they scroll. */
+/**
+ * Maximum fraction of the grid that frozen panes can occupy. If the window is too small for this limit, the
+ * panes scroll normally.
+ */
 const SHARE_MAX = 0.75
 
 /** Count and pixel size of the frozen rows and columns that fit. */
@@ -21,7 +24,7 @@ export function frozenExtent({ rows, cols, frozen }: Model, width: number, heigh
   return { ...fixed, width: cols.offset(fixed.cols), height: rows.offset(fixed.rows) }
 }
 
-/** The frozen indexes, plus `first` to `last`. */
+/** Returns the frozen row or column indexes, plus the indexes from `first` to `last`. */
 export function withFrozen(frozen: number, first: number, last: number): number[] {
   const start = Math.max(frozen, first)
   const others = Array.from({ length: Math.max(0, last - start + 1) }, (_, index) => start + index)

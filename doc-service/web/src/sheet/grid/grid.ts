@@ -53,7 +53,7 @@ export class Grid {
   private readonly head: HTMLElement
   private readonly corner: HTMLElement
   private readonly marks: Marks
-  /** Without it, a sheet that is still loading would look empty. */
+  /** Loading indicator, so that a sheet that is still loading does not look empty. */
   private readonly opening = h('p', { class: 'grid-opening', role: 'status' }, messages.opening)
   /** Holds focus while the active cell is not rendered. */
   private readonly standIn = h('span', { class: 'unseen', tabindex: -1 })
@@ -128,7 +128,7 @@ export class Grid {
     return 19 + 9 * Math.max(3, String(this.reach[0]).length) + widthOf(this.model.groups.rows)
   }
 
-  /** The frozen panes that fit. */
+  /** The frozen panes that fit in the window. */
   get fixed(): FrozenExtent {
     const { clientHeight, clientWidth } = this.element
     return frozenExtent(this.model, clientWidth - this.side, clientHeight - HEAD)
@@ -157,7 +157,7 @@ export class Grid {
     }
   }
 
-  /** Same for one cell, including its merged area. */
+  /** Like `box`, but for a single cell, including its merged area. */
   cellBox([row, col]: CellPosition): ReturnType<Grid['box']> {
     return this.box(this.model.merges.expand({ top: row, bottom: row, left: col, right: col }))
   }
@@ -242,7 +242,10 @@ export class Grid {
     return [left < width ? left : left + this.element.scrollLeft, top < height ? top : top + this.element.scrollTop]
   }
 
-  /** Returns a function that scrolls along with the cells visible now. A grid at the start of the sheet stays there. */
+  /**
+   * Returns a function that adjusts the scroll position to keep the currently visible cells in place. A grid
+   * that is scrolled to the start of the sheet is not adjusted.
+   */
   anchor(): () => void {
     const { element, model } = this
     const { top, bottom, left, right } = this.visible()
@@ -481,7 +484,7 @@ export class Grid {
   }
 }
 
-/** Width of the resize zone at a header's end, in pixels. */
+/** Width of the resize zone at the trailing edge of a header, in pixels. */
 const EDGE = 6
 
 /** Hit margin around the fill handle, in pixels. */
@@ -492,7 +495,7 @@ function edge(kind: AxisName, at: number, distance: number, size: number): Part 
   return { kind, at, isEdge: distance > size - EDGE }
 }
 
-/** A header selection: entire rows or columns, from their first cell. */
+/** Returns the selection made by clicking headers: entire rows or columns, starting at their first cell. */
 export function wholeLines(model: Model, axis: AxisName, from: number, to: number): Selection {
   return axis === 'rows'
     ? { active: [from, 0], extent: [to, model.cols.count - 1] }

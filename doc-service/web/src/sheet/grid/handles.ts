@@ -8,9 +8,9 @@ import { type Grid, type Part, wholeLines } from './grid'
 export interface LineHandlers {
   /** Fills this range from the selection. */
   fill: (into: [CellPosition, CellPosition], copies: boolean) => void
-  /** Fills down as far as the adjacent column. */
+  /** Fills down to the end of the data in the adjacent column. */
   fillDown: () => void
-  /** Moves the selected rows or columns before this one. */
+  /** Moves the selected rows or columns to just before the given index. */
   move: (axis: Axis, to: number) => void
   /** Opens a column's filter. */
   filter: (col: number) => void
@@ -20,7 +20,7 @@ export interface LineHandlers {
 
 type Drag = (move: (event: PointerEvent) => void, end: (event: PointerEvent) => void) => void
 
-/** Minimum drag distance to move rows or columns, in pixels. Less is a click. */
+/** Minimum drag distance to move rows or columns, in pixels. A shorter drag counts as a click. */
 const DRAG_MIN = 5
 
 /** Handles a press on a handle or filter button. Returns false if neither was hit. */

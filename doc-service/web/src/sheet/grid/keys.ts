@@ -64,7 +64,7 @@ export function moveSelection(event: KeyboardEvent, model: Model, page: number):
   return model.displayedSelection({ active: extend ? selection.active : to, extent: to })
 }
 
-/** A run of Tab presses. Enter then returns to the starting column. */
+/** Tracks consecutive Tab presses, so that Enter can return to the starting column. */
 export class TabRun {
   private run: { col: number; at: string } | null = null
 

@@ -43,7 +43,7 @@ export class Merges {
     return isSame ? cells : this.expand(whole)
   }
 
-  /** The last cell that an arrow key passes before it leaves a merged cell. */
+  /** Returns the cell at the edge of a merged range in the direction of an arrow key. */
   edge(at: CellPosition, way: ArrowDirection): CellPosition {
     const range = this.at(at)
     if (range === undefined) return at

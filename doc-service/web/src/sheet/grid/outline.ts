@@ -10,7 +10,7 @@ import type { Grid } from './grid'
 /** Width of one outline level in the row headers, in pixels. */
 const LEVEL = 15
 
-/** A group, and the visible row or column that has its button. */
+/** A group, and the visible row or column that displays its collapse/expand button. */
 export interface Group {
   first: number
   last: number

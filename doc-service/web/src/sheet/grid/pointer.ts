@@ -9,7 +9,8 @@ import { dragHandle, grabHandle, type LineHandlers } from './handles'
 
 interface Handlers {
   /**
-   * Cells were picked. `isPointing` inserts them into the open formula. `adds` keeps the previous selection.
+   * Called when the user selects cells. With `isPointing`, a reference to them is inserted into the formula
+   * being edited. With `adds`, the previous selection is kept.
    */
   select: (selection: Selection, isPointing: boolean, adds?: boolean) => void
   follow: (link: string) => void
@@ -171,7 +172,10 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
   }
 }
 
-/** True if a grid part is already selected, so the menu applies to the whole selection. */
+/**
+ * True if this part of the grid is already selected, in which case the context menu applies to the whole
+ * selection.
+ */
 function isInside(part: Part, { selection: { active, extent } }: Model): boolean {
   const between = (at: number, axis: 0 | 1): boolean =>
     at >= Math.min(active[axis], extent[axis]) && at <= Math.max(active[axis], extent[axis])

@@ -4,8 +4,8 @@ import type { Model } from '../model'
 import type { Axis } from '../protocol'
 
 /**
- * Captures the visible lines before an update. The returned function measures the distance in pixels that all
- * of them have shifted since. It does not follow lines that were reordered, or are no longer loaded.
+ * Records the visible rows or columns before an update. The returned function measures how far they have all
+ * shifted since then, in pixels. Rows or columns that were reordered or are no longer loaded are not tracked.
  */
 export function anchorLines(model: Model, axis: Axis, first: number, last: number): () => number {
   const loaded = (): Map<string, number> => {

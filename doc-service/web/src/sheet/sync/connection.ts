@@ -17,7 +17,7 @@ import type { Command, SheetRequest, Update } from './requests'
 const RETRY_MS_MIN = 300
 const RETRY_MS_MAX = 2_000
 
-/** Maximum commands queued while offline. */
+/** Maximum number of commands queued while offline. */
 const WAITING_MAX = 1_000
 
 /** Delay before a sent command is journaled. Most are saved sooner. */
@@ -32,19 +32,19 @@ const REPEATABLE = new Set<Command['do']>(['type', 'resize', 'rename_sheet'])
 interface Handlers {
   /** A message from the service. */
   update: (update: Update) => void
-  /** A new connection opened, with no state for this page. */
+  /** Called when a new connection opens. The service has no state for this page yet. */
   onConnect: () => void
-  /** The connection closed. Pending requests get no response. */
+  /** Called when the connection closes. Pending requests will not receive a response. */
   onClose: () => void
-  /** Commands were lost with the old connection. */
+  /** Called when commands were lost in a disconnect. */
   onLost: () => void
-  /** A command from an earlier tab is queued. */
+  /** Called when a command recovered from a previous browser tab is queued. */
   onWaiting: (command: Command) => void
   /** Describes a command as the user currently sees it. */
   describe: (command: Command) => string
 }
 
-/** An unsaved command. Queueable ones have a journal entry. */
+/** An unsaved command. Commands that can be queued offline also have a journal entry. */
 interface UnsavedCommand {
   n: number
   command: Command
@@ -55,7 +55,7 @@ interface UnsavedCommand {
 export class SheetConnection {
   readonly journal: Journal
   private socket: Socket | null = null
-  /** Tells the service which old connection a new one replaces. */
+  /** Identifies this page, so that the service can match a new connection to the one it replaces. */
   private readonly page = randomId()
   private timer: ReturnType<typeof setTimeout> | undefined
   private pause = RETRY_MS_MIN
@@ -65,7 +65,7 @@ export class SheetConnection {
   private isClosed = false
   /** Unsaved commands, oldest first. */
   private unsaved: UnsavedCommand[] = []
-  /** Resolves once commands from earlier tabs are added. */
+  /** Resolves once the commands recovered from previous browser tabs have been queued. */
   private readonly brought: Promise<void>
   /** A new connection's first updates, buffered until the queued commands are sent. `null` after that. */
   private held: Update[] | null = []
@@ -149,14 +149,20 @@ export class SheetConnection {
     this.journal.write(this.entries)
   }
 
-  /** Each command has its own timer, because a journaled command counts as delayed. */
+  /**
+   * Uses a separate timer for each command, because a command is treated as delayed once it is written to the
+   * journal.
+   */
   private writeLater(entry: Entry): void {
     setTimeout(() => {
       if (this.entries.includes(entry)) this.journal.write([entry])
     }, WRITE_WAIT_MS)
   }
 
-  /** A later tab delivers only what was never sent. */
+  /**
+   * Reports the save status. After this tab closes, another tab can deliver only the commands that were never
+   * sent.
+   */
   private report(): void {
     const waits = this.journal.isKept && this.unsaved.every(({ entry }) => entry?.isSent === false)
     this.session.report({ unsaved: this.unsaved.length, kept: this.isOpen ? this.isOnline : waits })
@@ -216,7 +222,10 @@ export class SheetConnection {
     updates.forEach(update => this.receive(update))
   }
 
-  /** After a disconnect, it is unknown which commands arrived. Resends the repeatable ones. */
+  /**
+   * Resends the commands that are safe to repeat, since there is no way to tell which ones arrived before the
+   * disconnect.
+   */
   private resend(layout: number | undefined): void {
     if (this.unsaved.some(({ entry }) => entry === undefined)) this.on.onLost()
     const moved = this.entries.filter(entry => entry.layout !== undefined && entry.layout !== layout)
@@ -245,7 +254,10 @@ export class SheetConnection {
     this.on.update(update)
   }
 
-  /** The user has already left a delayed command's cell, so a transient notice is not enough. */
+  /**
+   * By the time a delayed command is rejected, the user has moved on from its cell, so a transient notice is
+   * not enough.
+   */
   private showRejected({ notes = [], done = 0 }: Update): void {
     if (notes.length === 0) return
     const untoldBefore = notes.length >= SHEET_NOTES_MAX ? (notes.find(({ n }) => n > 0)?.n ?? done + 1) : 0

@@ -4,7 +4,10 @@ import type { OpenCopy } from '../../offline/copies'
 import type { Model } from '../model'
 import type { CellPosition, Update } from './requests'
 
-/** Update fields that the copy needs besides the cells. The latest value wins. */
+/**
+ * The fields of an update that are stored in the offline copy in addition to the cells. Only the latest value
+ * is kept.
+ */
 const LASTING = [
   'sheets',
   'names',
@@ -50,5 +53,5 @@ export class SheetCopy {
   }
 }
 
-/** Decodes a copy into a page's first update. */
+/** Decodes an offline copy into the initial update for the page. */
 export const firstUpdate = (content: Uint8Array): Update => JSON.parse(new TextDecoder().decode(content)) as Update

@@ -28,7 +28,7 @@ export interface Entry {
   isSent: boolean
 }
 
-/** A document's entries, and the banner for those that may not have arrived. */
+/** A document's journal entries, with a banner that lists commands that may not have reached the service. */
 export class Journal {
   readonly banner = h('div', { class: 'banner missing', role: 'alert', hidden: true })
   /** False once the browser has failed to store an entry. */
@@ -67,7 +67,7 @@ export class Journal {
     return this.written.has(entry)
   }
 
-  /** Writes any of these entries not yet written. */
+  /** Writes the given entries, skipping any that have already been written. */
   write(entries: Entry[]): void {
     const fresh = entries.filter(entry => !this.has(entry))
     if (fresh.length === 0) return
@@ -146,7 +146,7 @@ async function entriesOf(document: string): Promise<Entry[]> {
   }
 }
 
-/** Returns the document title recorded in its entries. */
+/** Returns the title of a document, as recorded in its journal entries. */
 export const titleOf = async (document: string): Promise<string> => (await entriesOf(document)).at(-1)?.title ?? document
 
 /** Shows the entries of a document that can no longer be opened. */

@@ -7,7 +7,7 @@ import type { Command, SheetRequest, Update } from './requests'
 /** Delay before showing a waiting notice, in milliseconds. */
 const TELL_AFTER_MS = 1_000
 
-/** Commands that change where navigation keys lead, or which names formulas can use. */
+/** Commands that affect keyboard navigation or the names available to formulas. */
 const MOVING = new Set<Command['do']>([
   'insert',
   'delete',
@@ -51,7 +51,7 @@ export class PendingRequests {
     return this.waiting.length > 0
   }
 
-  /** Waits until the results of everything sent are displayed. Returns false if offline. */
+  /** Waits until the results of all sent requests and commands are displayed. Returns false if offline. */
   async all(): Promise<boolean> {
     if (!this.page.isOpen()) return false
     const mark = ++this.marks
@@ -63,7 +63,10 @@ export class PendingRequests {
     return isAnswered
   }
 
-  /** Buffers input until then. `first` runs before the buffered input, or immediately if offline. */
+  /**
+   * Buffers input until all pending results are displayed. `first` runs before the buffered input is
+   * replayed, or immediately if offline.
+   */
   wait(first?: () => void): void {
     if (!this.page.isOpen()) return first?.()
     const release = hold()

@@ -11,7 +11,10 @@ export type Cell = [protocol.Index, protocol.Index]
 /** Two opposite corners, the active one first. */
 export type Range = [Cell, Cell]
 
-/** A document change. One with a formula carries the layout it was written in. `seen` detects conflicts. */
+/**
+ * A command that modifies the document. If it contains a formula, it includes the layout that the formula was
+ * written against. `seen` is used to detect conflicts.
+ */
 export type Command = protocol.Command & { layout_id?: number; seen?: string }
 
 /** Commands of the given kinds, without sheet and range. */

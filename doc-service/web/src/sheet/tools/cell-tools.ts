@@ -13,7 +13,7 @@ import { Notes } from '../data/notes'
 import type { Grid } from '../grid/grid'
 import type { Model } from '../model'
 import { rangeName } from '../names'
-import type { ShownValidation } from '../protocol'
+import type { ValidationView } from '../protocol'
 import type { Command, Update } from '../sync/requests'
 
 interface Page {
@@ -64,7 +64,7 @@ export class CellTools {
     this.draw()
   }
 
-  /** Redraws with the grid. */
+  /** Called whenever the grid is redrawn. */
   draw(): void {
     this.notes.draw()
     this.comments.draw()
@@ -123,7 +123,7 @@ export class CellTools {
   }
 
   /** The active cell's dropdown. In a filter header, the filter opens instead. */
-  private get choices(): ShownValidation | undefined {
+  private get choices(): ValidationView | undefined {
     const {
       filter,
       selection: {

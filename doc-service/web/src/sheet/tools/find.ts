@@ -6,7 +6,7 @@ import { icon } from '../../ui/icons'
 import type { Query } from '../sync/requests'
 
 interface Handlers {
-  /** Finds the next cell. With `isNew`, the active cell counts too. */
+  /** Finds the next matching cell. If `isNew` is set, the search includes the active cell. */
   find: (query: Query, back: boolean, isNew: boolean) => void
   /** Replaces the text in the active cell or in all cells. */
   replace: (query: Query, text: string, isAll: boolean) => void

@@ -19,7 +19,7 @@ const STYLES: Record<BorderLine, string> = {
   double: '3px double',
 }
 
-/** The CSS value for a border. A malformed one is thin and uses the text color. */
+/** Returns the CSS value for a border. An invalid border falls back to a thin line in the text color. */
 export const lineOf = ({ k, c = '' }: Border): string =>
   `${STYLES[k] ?? STYLES.thin} ${/^#[0-9a-f]{6}$/i.test(c) ? c : 'var(--ink)'}`
 

@@ -7,7 +7,15 @@ import { promptText } from '../../ui/dialog'
 import { type Child, h, setAttribute } from '../../ui/dom'
 import { icon } from '../../ui/icons'
 import { type MenuItem, openPanel } from '../../ui/menu'
-import type { Border, BorderLine, BorderSides, Choice, NumberChoice, StyleChange, ToolbarState as ToolState } from '../protocol'
+import type {
+  Border,
+  BorderLine,
+  BorderSides,
+  Choice,
+  NumberFormatOption,
+  StyleChange,
+  ToolbarState as ToolState,
+} from '../protocol'
 import type { Restyle } from '../sync/requests'
 import { lineOf, PALETTE, swatch } from './formatting'
 
@@ -18,7 +26,7 @@ interface Handlers {
   whenLoaded: (run: () => void) => void
   /** Handlers for the buttons that do not format cells. */
   actions: Actions
-  /** Runs one of those handlers. */
+  /** Runs an action handler. */
   run: (action: () => void) => void
   settings: () => MenuItem[]
   /** Returns focus to the grid. */
@@ -36,7 +44,7 @@ interface Entry {
   run: () => void
 }
 
-/** Buttons that are pressed while the active cell has a style. */
+/** Toggle buttons, shown as pressed when the active cell has the corresponding style. */
 const TOGGLES = {
   bold: 'bold',
   italic: 'italic',
@@ -53,7 +61,7 @@ type Panel = [Child[], HTMLButtonElement[]]
 export class Tools {
   readonly element: HTMLElement
   private state: Partial<ToolState> = {}
-  private formats: NumberChoice[] = []
+  private formats: NumberFormatOption[] = []
   /** Line style for the next border. */
   private border: Border = { k: 'thin' }
   private readonly buttons: Record<string, HTMLButtonElement> = {}
@@ -102,7 +110,7 @@ export class Tools {
     this.show({})
   }
 
-  /** Reflects the active cell's formatting. */
+  /** Updates the buttons to match the active cell's formatting. */
   show(state: Partial<ToolState>): void {
     this.state = state
     for (const [id, style] of Object.entries(TOGGLES))
@@ -123,7 +131,7 @@ export class Tools {
   }
 
   /** Sets the number formats for the user's locale. */
-  setFormats(formats: NumberChoice[]): void {
+  setFormats(formats: NumberFormatOption[]): void {
     this.formats = formats
     const symbol = /[^\d.,\s]+/.exec(formats.find(({ choice }) => choice === 'currency')?.example ?? '')?.[0]
     this.buttons.currency?.replaceChildren(symbol ?? '$')

@@ -1,8 +1,9 @@
-// Who inserted a character, and what they had seen, as in `shared/document/src/text/authorship.rs`.
+// Determines which client inserted a character, and which edits that client had received at the time, as in
+// `shared/document/src/text/authorship.rs`.
 
 import * as Y from 'yjs'
 
-/** Maximum deleted edits to skip when finding where an insertion began. */
+/** Maximum number of deleted edits to skip when searching for the start of an insertion. */
 const DELETED_MAX = 16
 
 /** Queries about a shared text. Each takes time linear in the number of edits. */
@@ -18,7 +19,10 @@ export class Authorship {
     return this.author(at) === this.text.doc!.clientID
   }
 
-  /** Returns the position of the character that the author of the one at `at` inserted next, unless it has been deleted. */
+  /**
+   * Given the character at `at`, returns the position of the next character inserted by the same client,
+   * unless it has been deleted.
+   */
   insertedNext(at: number): number | undefined {
     const id = this.idAt(at)
     const next = id && Y.createID(id.client, id.clock + 1)
@@ -45,8 +49,8 @@ export class Authorship {
   }
 
   /**
-   * Returns the position of the neighbor that a character next to `at` had when its author inserted it. Skips
-   * that author's deleted characters.
+   * For a character adjacent to `at`, returns the position of its original neighbor at the time of insertion.
+   * Skips deleted characters by the same author.
    */
   private neighbour(id: Y.ID, side: -1 | 0, at: number, skipped = 0): number | undefined {
     const item = Y.getItem(this.text.doc!.store, id)

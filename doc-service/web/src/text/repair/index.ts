@@ -9,7 +9,7 @@ import { Authorship } from './authorship'
 import type { TableMemory } from './memory'
 import { planTables, type Splice } from './tables'
 
-/** Maximum changes examined per update, and delimiters per line. */
+/** Maximum number of changes examined per update, and of delimiters examined per line. */
 const CHANGES_MAX = 500
 const DELIMITERS_MAX = 64
 
@@ -135,7 +135,7 @@ interface Pair {
   closer: Part
 }
 
-/** True if a step inserted anything, even if others have since deleted it. */
+/** True if an undo step inserted any text, even if other users have since deleted it. */
 const hadInsertions = (step: UndoStep): boolean =>
   [...(step?.insertions.clients ?? [])].some(([client, ranges]) =>
     ranges.some(({ clock, len }) => !Y.isDeleted(step!.deletions, Y.createID(client, clock + len - 1))),
@@ -212,7 +212,10 @@ class Repair {
       this.splices.push({ from, to: from + digits.length, insert: '1' })
   }
 
-  /** Ends our text with a blank line if another user's block has turned it into a paragraph above a numbered item. */
+  /**
+   * Adds a blank line after the local user's text if a block inserted by another user has turned that text
+   * into a paragraph above a numbered item.
+   */
   private swallowedItem({ from, to, text, number }: Line): void {
     const digits = prefixOf(this.doc.line(number + 1).text).marker.slice(0, -2)
     if (['', '1'].includes(digits) || text.trim() === '' || markerAt(text.trimStart(), 0) !== '') return
@@ -227,7 +230,7 @@ class Repair {
       if (this.collides(at, true)) this.delete(start + 1, start + count)
   }
 
-  /** Removes a check mark whose checkbox was deleted around it. */
+  /** Removes a check mark left behind when its checkbox was deleted. */
   private strandedCheckmarks(): void {
     this.changes.forEach(({ to, deleted }, index) => {
       const [right, line] = [this.changes[index + 1], deleted.slice(deleted.lastIndexOf('\n') + 1)]
@@ -249,7 +252,9 @@ class Repair {
     for (const at of doubled) if (this.collides(at, true)) this.delete(at, at + 1)
   }
 
-  /** Finds the pairs that open on a line, if it has gained a delimiter or a line break. */
+  /**
+   * Finds the delimiter pairs that start on a line, if a delimiter or line break was inserted into that line.
+   */
   private pairs(line: Line): Pair[] {
     const pairs: Pair[] = []
     const insertedText = ({ from, to }: Change): string =>
@@ -269,7 +274,7 @@ class Repair {
     return pairs
   }
 
-  /** Repairs formats that are doubled, overlap, or were split by a line break. */
+  /** Repairs formatted spans that are duplicated, overlap, or were split by a line break. */
   private formats(pairs: Pair[]): void {
     pairs.forEach((first, index) => {
       const end = first.closer.from
@@ -278,7 +283,7 @@ class Repair {
       if (isSplit(start)) this.relocate(first.closer, start!)
       for (const second of pairs.slice(index + 1).filter(({ opener }) => opener.from < end)) this.overlap(first, second)
     })
-    // Extending or shortening a format inserts a single delimiter.
+    // Extending or shortening a formatted span inserts a single delimiter.
     for (const at of this.edges) {
       const mark = ['**', '~~', '*', '`'].find(mark => this.has(at - mark.length, mark + mark))
       const isPaired = ({ opener, closer }: Pair): boolean => [opener, closer].some(({ from, to }) => from <= at && at <= to)
@@ -287,7 +292,7 @@ class Repair {
     }
   }
 
-  /** Nests two overlapping pairs properly, or removes one if they cannot both stay. */
+  /** Nests two overlapping delimiter pairs correctly, or removes one pair if they are incompatible. */
   private overlap(first: Pair, second: Pair): void {
     const meet = (left: Part, right: Part): number | undefined => (left.to === right.from ? left.to : undefined)
     const [openers, closers] = [meet(first.opener, second.opener), meet(first.closer, second.closer)]
@@ -312,12 +317,12 @@ class Repair {
     if (first.closer.from > second.closer.from || canCross) return
     if (this.history.author(first.opener.from) === this.history.author(second.opener.from)) return
     const between = this.doc.sliceString(first.opener.to, second.opener.from)
-    // A link moves out together with the formats that its author put around it.
+    // When a link is moved out, any formatting that its author wrapped around it moves too.
     const isWrappedLink =
       second.mark === LINK &&
       /^[*~]*$/.test(between) &&
       this.history.author(first.opener.to) === this.history.author(second.opener.from)
-    // Inline code cannot contain formats, and a link's author may still be typing its address.
+    // Inline code cannot contain formatting, and a link's author may still be typing the URL.
     if (closers && first.mark !== '`' && second.mark !== LINK) this.relocate(second.closer, first.closer.from)
     else if (isWrappedLink || markerAt(between, 0) === between) this.relocate(second.opener, first.opener.from)
     else if (closers && this.collides(closers, false)) this.remove(second.mark === LINK ? first : second)
@@ -331,24 +336,27 @@ class Repair {
     } else if (this.history.isOwn(second.opener.from)) {
       const { from, to } = first.closer
       if (!this.changes.some(change => change.from <= from && from < change.to)) return
-      // Our format ends inside the other one, and resumes after it.
+      // Close the local user's span inside the other span, and reopen it afterward.
       for (const at of [from, to + Number(this.has(to, ' '))]) this.splices.push({ from: at, to: at, insert: second.mark })
     }
   }
 
-  /** Removes a pair, unless it is a link whose address has been entered. */
+  /** Removes a delimiter pair, unless it belongs to a link that already has a URL. */
   private remove({ mark, opener, closer }: Pair): void {
     if (mark !== LINK || this.has(closer.from, NEW_LINK_END)) this.splices.push(opener, closer)
   }
 
-  /** Moves a delimiter if this user inserted it. Otherwise its author's editor moves it. */
+  /**
+   * Moves a delimiter if the local user inserted it. Otherwise, the client that inserted it is responsible
+   * for moving it.
+   */
   private relocate({ from, to }: Part, at: number): void {
     if (this.history.isOwn(from)) this.splices.push({ from: at, to: at, insert: this.doc.sliceString(from, to) }, { from, to })
   }
 
   /**
-   * True if this change made two insertions collide at `at`. An undo leaves no trace of a collision, so in
-   * that case the markup must also be meaningless.
+   * True if this change caused two insertions to collide at `at`. Collisions cannot be detected directly
+   * after an undo, so in that case the resulting markup must also be invalid.
    */
   private collides(at: number, isMeaningless: boolean): boolean {
     const { changes, history } = this

@@ -10,7 +10,7 @@ interface DeletedRow {
   place: Y.RelativePosition
   /** The text that undo restores. */
   original: string
-  /** The same row in the current columns. */
+  /** The same row, adjusted to the table's current columns. */
   current: string
 }
 
@@ -18,9 +18,15 @@ interface DeletedRow {
 export class TableMemory {
   /** True once another user has changed a table. Until then, undo needs no repair. */
   isShared = false
-  /** True once such a change has arrived live. Until then, any text may be from this user's last session. */
+  /**
+   * True once a remote table change has been received in real time. Until then, any text may come from this
+   * user's previous session.
+   */
   isLive = false
-  /** The rows that the user has deleted or moved, latest first. Undo restores them in the current columns. */
+  /**
+   * The rows that the user has deleted or moved, most recent first. On undo, they are adjusted to the table's
+   * current columns.
+   */
   private rows: DeletedRow[] = []
 
   constructor(private readonly text: Y.Text) {}

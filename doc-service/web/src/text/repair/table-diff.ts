@@ -38,7 +38,7 @@ export class Segment {
     return [this.text(({ fate }) => fate === 'deleted'), this.before].includes(copy.after)
   }
 
-  /** True if it was deleted entirely, unlike a cell that only lost its pipe. */
+  /** True if the whole segment was deleted, rather than just a cell's pipe. */
   get isDeletedWhole(): boolean {
     const { length } = this.chars
     const last = this.chars[length - 1]!
@@ -73,7 +73,7 @@ export class Row extends Segment {
   }
 }
 
-/** Returns the rows between two old positions, and those that were inserted there. */
+/** Returns the rows between two positions in the old text, plus any rows inserted in that range. */
 export function diffRows(before: Text, doc: Text, changes: ChangeDesc, start: number, end: number): Row[] {
   const lines: DiffChar[][] = [[{ value: '\n', fate: 'kept', at: 0 }]]
   const add = (text: string, fate: DiffStatus, from: number): void =>

@@ -1,4 +1,5 @@
-// Repairs a table whose rows or columns changed during another edit, as in `shared/markdown/src/repair/tables.rs`.
+// Repairs a table whose rows or columns were changed concurrently with another edit, as in
+// `shared/markdown/src/repair/tables.rs`.
 
 import type { ChangeDesc, Text } from '@codemirror/state'
 import { blockAt } from '../lists'
@@ -11,7 +12,7 @@ import { type DiffChar, diffRows, type Row, type Segment } from './table-diff'
 const TABLE_CHARS_MAX = 200_000
 const COLUMNS_MAX = 128
 
-/** Starts a row for stranded text whose author may have left. */
+/** The start of a new row that holds stranded text whose author may have disconnected. */
 const RESCUE_ROW = '\n|'
 
 type Cause = 'remote' | 'reconnect' | 'undo'
@@ -58,7 +59,7 @@ export function planTables(
     done = block.at(-1)!.to
     const rows = done - block[0]!.from <= TABLE_CHARS_MAX ? diffRows(before, doc, changes, block[0]!.from, done) : []
     const lines = blockAt(doc, rows[0]?.pipe(0) ?? 0, line => line.includes('|'))
-    // A cell that is stranded after the closing pipe can make up for a missing one.
+    // A stray cell after the closing pipe can mask a missing cell.
     const hasStrandedCell = lines.some(({ text }) => text.endsWith(`|${NEW_CELL}`))
     const isDamaged = hasStrandedCell || new Set(lines.map(({ text }) => cellsOf(text).length)).size > 1
     if (isRegular(rows) && deletesWholeParts(rows))
@@ -67,7 +68,7 @@ export function planTables(
   return splices.flat()
 }
 
-/** True if the header and delimiter row changed together, as they do in a command. */
+/** True if the header and delimiter row changed together, as they do when a table command is used. */
 const isRegular = ([header, delimiter]: Row[]): boolean =>
   delimiter?.fate === 'kept' &&
   delimiter.cells.length > 0 &&
@@ -155,7 +156,7 @@ class TableRepair {
     })
   }
 
-  /** Applies column changes to a row that their author had not seen. */
+  /** Applies column changes to a row that the user who changed the columns had not yet received. */
   private catchUp(row: Row): void {
     const cell = (index: number): Segment => row.cells[this.oldIndex(index)]!
     this.header.cells.forEach(({ fate }, index) => {
@@ -189,7 +190,10 @@ class TableRepair {
     if (!isBlank(row.text(this.isStranded)) && !copies.some(copy => this.mergeRow(cells, whole, copy))) this.insert(row.to, whole)
   }
 
-  /** Adds a deleted row's stranded text to `copy`. Returns false if that is another row, or differs. */
+  /**
+   * Merges a deleted row's stranded text into `copy`. Returns false if `copy` is a different row or its
+   * content does not match.
+   */
   private mergeRow(cells: Array<Segment | undefined>, whole: string, copy: Row): boolean {
     const [others, pairs] = [[...copy.cells], new Map<Segment, Segment>()]
     let next = 0
@@ -199,7 +203,8 @@ class TableRepair {
       if (next < 0) return false
       pairs.set(cell, others.splice(next, 1)[0]!)
     }
-    // The author of the copy adds the cells of new and moved columns, but not what was typed in them.
+    // The client that copied the row adds the cells for new and moved columns, but not the text typed into
+    // those cells.
     const isKnown = (text: string): boolean => isBlank(text) || others.some(({ after }) => after === text)
     if (cells.every(cell => cell?.fate !== 'kept' || isKnown(cell.text(this.isStranded))))
       for (const pair of pairs) this.carry(...pair)
@@ -208,7 +213,7 @@ class TableRepair {
     return true
   }
 
-  /** Keeps locally deleted rows in sync with the columns, and corrects one that is restored. */
+  /** Keeps locally deleted rows in sync with column changes, and corrects a row when it is restored. */
   private updateDeleted(): void {
     const deleted = this.deletedRows()
     const [restored, other] = this.rows.filter(({ fate }) => fate !== 'kept')
@@ -219,13 +224,16 @@ class TableRepair {
       this.splices.push({ from: restored.from, to: restored.to, insert })
   }
 
-  /** Handles text of a row that was deleted earlier. It arrives after a closing pipe, where it would be hidden. */
+  /**
+   * Handles text typed into a row that had already been deleted. The text ends up after a closing pipe, where
+   * it would be hidden.
+   */
   private clearTail(row: Row): void {
     const { from, to, chars } = row.tail
     const isStranded = this.isInSync(row) && this.hasStrandedTail(row)
     if (isStranded && this.cause === 'undo') this.splices.push({ from: from + 1, to })
     if (isStranded && this.cause === 'reconnect') this.insert(from + 1, RESCUE_ROW)
-    // Its author has since moved it to the correct position.
+    // The text's author has already moved it to the correct position.
     if (this.cause === 'remote' && row.after === RESCUE_ROW && chars.length > 1 && this.history.isOwn(from))
       this.splices.push(row)
   }
@@ -248,7 +256,7 @@ class TableRepair {
     }
   }
 
-  /** Inserts a cell's stranded text into its copy. */
+  /** Inserts a cell's stranded text into the copy of that cell. */
   private carry(cell: Segment, copy: Segment): void {
     if (!cell.matches(copy) || cell.before === copy.after) return
     let at = copy.from
@@ -262,7 +270,7 @@ class TableRepair {
     for (const { at } of chars.filter(this.isStranded)) this.append({ from: at, to: at + 1 })
   }
 
-  /** Returns a deleted cell without the text that other editors are responsible for recovering. */
+  /** Returns the text of a deleted cell, excluding text that other clients are responsible for recovering. */
   private ownText(cell: Segment): string {
     return cell.text((character, index) => index === 0 || character.fate === 'deleted' || this.isStranded(character))
   }
@@ -294,7 +302,10 @@ class TableRepair {
     this.isStranded(row.tail.chars[0]!) &&
     (row.tail.before.startsWith(row.tail.after) || this.hasStrandedTail(row))
 
-  /** Converts the index of a column in the diff to its index before the change. Without one, counts the old columns. */
+  /**
+   * Converts a column's index in the diff to its index before the change. If no index is given, returns the
+   * previous number of columns.
+   */
   private oldIndex(index?: number): number {
     return this.header.cells.slice(0, index).filter(({ fate }) => fate !== 'inserted').length
   }

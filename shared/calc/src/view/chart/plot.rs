@@ -10,7 +10,8 @@ use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
 use crate::Values;
 
-/// Maximum series or value name length in characters. No chart has room for more.
+/// Maximum length of a series name or data point label, in characters. Longer names would not fit in any
+/// chart.
 const NAME_CHARS_MAX: usize = 80;
 
 /// A chart's data. Equal plots render identically.
@@ -38,7 +39,7 @@ pub struct Plot {
     pub stacking: Stacking,
     /// Number format of the secondary axis.
     pub second_format: Option<String>,
-    /// The image, if this chart is one.
+    /// The image, if this object is an image rather than a chart.
     pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
@@ -47,19 +48,19 @@ pub struct Plot {
 /// A series of values.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Series {
-    /// Its name, or that of its column or row.
+    /// The series name, or the name of its column or row.
     pub name: String,
     /// Color index. Stable even if other series are temporarily empty.
     pub color: usize,
     /// A value for each point. `None` if the cell has no number.
     pub values: Vec<Option<f64>>,
-    /// Its own x coordinates, if they differ from the plot's.
+    /// The x coordinates of this series, if they differ from those of the plot.
     pub across: Option<Vec<Option<f64>>>,
     /// A custom RGB color.
     pub own_color: Option<[u8; 3]>,
-    /// True if it is drawn as a line regardless of chart type.
+    /// True if the series is drawn as a line regardless of the chart type.
     pub is_line: bool,
-    /// True if it uses the right-hand axis.
+    /// True if the series uses the secondary (right-hand) axis.
     pub is_secondary: bool,
 }
 
@@ -73,7 +74,7 @@ struct Cells<'w> {
 /// A series before its cells are read.
 struct Source<'w> {
     name: Option<String>,
-    /// Its row or column.
+    /// The row or column that contains the series.
     place: String,
     points: Option<Cells<'w>>,
     values: Cells<'w>,
@@ -83,7 +84,7 @@ struct Source<'w> {
 /// Why a chart cannot be drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PlotError {
-    /// All cells of the chart were deleted.
+    /// All of the chart's source cells were deleted.
     #[error("The data for this chart was deleted. Select a new range.")]
     Deleted,
     /// No cell has a number.
@@ -151,7 +152,7 @@ impl Values {
             self.sources(workbook, sheet, chart)?.into_iter().enumerate().collect();
         sources.retain(|(_, source)| self.numbers(&source.values).iter().any(Option::is_some));
         let mut labels = sources.first().ok_or(PlotError::NoNumbers)?.1.points.clone();
-        // Dates belong on an axis. As bars, they would dwarf the rest.
+        // Dates belong on an axis. If plotted as bars, they would dwarf the other series.
         if sources.iter().any(|(_, source)| !self.are_dates(&source.values)) {
             let dates: Vec<_> =
                 sources.extract_if(.., |(_, source)| self.are_dates(&source.values)).collect();
@@ -206,7 +207,7 @@ impl Values {
             "" if is_alone && first.name.is_some() || is_pie && !is_alone => {
                 plot.title.clone_from(first_name)
             }
-            // A pie shows only one of several series, so name it.
+            // A pie chart shows only one of the series, so include that series' name in the title.
             title if is_pie && !is_alone => plot.title = format!("{title}: {first_name}"),
             _ => {}
         }
@@ -300,7 +301,7 @@ impl Values {
                     } else {
                         column_name(range.first_col)
                     },
-                    // Multi-column labels are levels; show the last one.
+                    // Labels that span several columns are multi-level categories. Show only the last level.
                     points: points.map(|(sheet, all)| {
                         visible(
                             sheet,
@@ -345,7 +346,7 @@ impl Values {
     }
 }
 
-/// Returns a row's cells minus hidden columns, or vice versa.
+/// Returns the cells of a row, excluding hidden columns, or the cells of a column, excluding hidden rows.
 fn visible<'w>(sheet: &'w Sheet, range: CellRange, is_row: bool, series: &chart::ChartSeries) -> Cells<'w> {
     let keys = range
         .positions()

@@ -91,7 +91,7 @@ impl Scale {
         let needed = if is_horizontal { widest + size } else { size * 1.5 };
         let every = (needed / slot).ceil().max(1.0) as usize;
         let room = if is_horizontal { slot * every as f64 - size * 0.6 } else { LONGEST };
-        // Center each label among the skipped ones.
+        // Center each visible label within its group of skipped labels.
         let shown = names.iter().enumerate().skip((every - 1) / 2).step_by(every);
         let marks = shown.filter_map(|(place, name)| {
             let (at, name) = (place as f64 + 0.5, text_layout::ellipsize(name, size, room));

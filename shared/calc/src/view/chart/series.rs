@@ -21,10 +21,10 @@ type Point = (f64, f64);
 /// Fraction of a category's width taken by its bars.
 const BARS: f64 = 0.76;
 
-/// Maximum points for a line to have markers.
+/// Maximum number of points for which a line is drawn with markers.
 const DOTTED_MAX: usize = 24;
 
-/// Maximum dots per chart. Only one of any overlapping dots is drawn.
+/// Maximum number of markers per chart. Where markers overlap, only one is drawn.
 const DOTS_MAX: usize = 4_000;
 
 /// Size of the plot area in pixels.
@@ -37,7 +37,8 @@ pub(super) struct PlotSize {
 /// A value's start and end on the value axis.
 pub(super) type Span = Option<(f64, f64)>;
 
-/// Returns each series' spans. Stacked ones start where the previous ones end, on each side of 0.
+/// Returns the spans of each series. In a stacked chart, each span starts where the previous one ends, with
+/// positive and negative values stacked separately.
 pub(super) fn spans(plot: &Plot) -> Vec<Vec<Span>> {
     let is_stacked = |series: &Series| {
         plot.stacking != Stacking::None
@@ -147,7 +148,7 @@ pub(super) fn bar_width(plot: &Plot, room: PlotSize) -> f64 {
     length * BARS / (plot.points.len() * (slot(plot, plot.series.len()).max(1))).max(1) as f64
 }
 
-/// Returns the number of side-by-side bars before that of the series at this index.
+/// Returns the position of this series' bar within a group of side-by-side bars.
 fn slot(plot: &Plot, place: usize) -> usize {
     let bars = plot.series[..place].iter().filter(|series| !series.is_line || plot.kind == ChartKind::Bar);
     if plot.stacking == Stacking::None { bars.count() } else { 0 }
@@ -166,8 +167,8 @@ fn bars<'a>(plot: &'a Plot, place: usize, spans: &'a [Span]) -> impl Iterator<It
     })
 }
 
-/// Keeps the first, lowest, highest and last point of each pixel. The line looks the same. `pixels` is the
-/// length of one unit of the horizontal axis.
+/// Keeps only the first, lowest, highest and last point in each pixel column, which does not change how the
+/// line looks. `pixels` is the length of one unit of the horizontal axis.
 fn downsample(line: Vec<Point>, pixels: f64) -> Vec<Point> {
     if line
         .first()

@@ -7,7 +7,7 @@ use plotters::style::RGBColor;
 pub(super) struct Theme {
     /// The background.
     pub(super) paper: RGBColor,
-    /// Titles and names.
+    /// The color of titles and names.
     pub(super) ink: RGBColor,
     /// Axis labels.
     pub(super) quiet: RGBColor,

@@ -40,7 +40,7 @@ pub(super) fn write(runs: &[InlineRun<'_>], place: InlineContext) -> String {
             Piece::Written(text) => out.push_str(text),
             Piece::Open(style) => {
                 let (opener, closer) = delimiters(*style, &pieces, at);
-                // Otherwise the link would be an image.
+                // An unescaped `!` before the link would turn it into an image.
                 if opener == "[" && out.ends_with('!') {
                     out.insert(out.len() - 1, '\\');
                 }

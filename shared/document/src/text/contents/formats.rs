@@ -1,4 +1,4 @@
-//! Text formats, with a limit on their repetition.
+//! Text formatting attributes, with a limit on how much output is produced by repeating them.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ pub(super) struct Formats<'a> {
 pub(crate) struct ByteBudget(Cell<usize>);
 
 impl<'a> Formats<'a> {
-    /// Sets a format from here on. `value` is JSON; null ends the format.
+    /// Sets a formatting attribute for the text that follows. `value` is JSON, and null clears the attribute.
     pub(super) fn set(&mut self, name: &'a str, value: &'a str) {
         let is_end = parse(value).is_null();
         let old = if is_end { self.active.remove(name) } else { self.active.insert(name, value) };

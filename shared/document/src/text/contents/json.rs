@@ -146,7 +146,7 @@ fn float(number: f64) -> Value {
     serde_json::Number::from_f64(number).map_or(Value::Null, Value::Number)
 }
 
-/// Converts a BigInt, as a string if other programs would round it.
+/// Converts a BigInt to JSON, using a string if other JSON parsers would lose precision.
 fn big_int(number: i64) -> Value {
     if number.unsigned_abs() <= NUMBER_MAX { number.into() } else { number.to_string().into() }
 }

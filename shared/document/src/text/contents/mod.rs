@@ -27,7 +27,7 @@
 //!
 //! - `tree`: shared types and their content.
 //! - `json`, `xml`, `plain_text`: their conversion to JSON, markup and text.
-//! - `formats`: text formats, with a limit on their repetition.
+//! - `formats`: text formatting attributes, with a limit on repeated output.
 
 pub(crate) mod formats;
 pub(crate) mod json;
@@ -45,8 +45,8 @@ use crate::META;
 use crate::guard::{Document, EnginePanic, Lists};
 use crate::update::parser::Parent;
 
-/// Maximum size in bytes of pretty-printed JSON. No one reads anything longer, and deeply nested values would
-/// be mostly whitespace.
+/// Maximum size in bytes of pretty-printed JSON. Longer output is unlikely to be read by a person, and deeply
+/// nested values would be mostly whitespace.
 const INDENTED_BYTES_MAX: usize = 64 * 1024;
 
 /// The contents of a document.

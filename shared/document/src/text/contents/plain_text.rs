@@ -29,7 +29,8 @@ pub(crate) fn extract(node: &TypeNode<'_>) -> String {
     blocks.join("\n")
 }
 
-/// Returns true if its children form one line: characters, or a paragraph's text nodes.
+/// Returns true if the node's children form a single line, meaning that they are characters or a paragraph's
+/// text nodes.
 fn is_line(node: &TypeNode<'_>) -> bool {
     // Lexical stores blocks as XML text too, so only the node type distinguishes blocks from lines.
     if node.child_types().any(|child| child.kind != MAP && child.lexical_type().is_some()) {
@@ -43,7 +44,7 @@ fn is_line(node: &TypeNode<'_>) -> bool {
     node.has_text() || (node.kind != XML_TEXT && node.children.iter().any(is_text))
 }
 
-/// Returns true if its keyed values are content rather than attributes.
+/// Returns true if the node's map entries are content rather than attributes.
 fn holds_types(node: &TypeNode<'_>) -> bool {
     node.name.is_empty() && node.kind != XML_TEXT
 }

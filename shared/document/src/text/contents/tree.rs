@@ -38,7 +38,7 @@ pub(crate) struct TypeNode<'a> {
 pub(crate) enum TreeItem<'a> {
     /// A run of characters.
     Letters(Cow<'a, str>),
-    /// A format for the characters that follow: name and JSON value.
+    /// A formatting attribute for the text that follows, as a name and a JSON value.
     Format(&'a str, &'a str),
     /// An embedded value as JSON.
     Embed(&'a str),
@@ -70,12 +70,12 @@ impl<'a> TypeNode<'a> {
         self.string("__type")
     }
 
-    /// Returns true if it has no content.
+    /// Returns true if the type has no content.
     pub(crate) fn is_empty(&self) -> bool {
         self.children.is_empty() && self.attributes.is_empty()
     }
 
-    /// Returns true if it has characters, formats or embedded values as children.
+    /// Returns true if the type's children include characters, formatting attributes or embedded values.
     pub(crate) fn has_text(&self) -> bool {
         let is_letters = |item: &TreeItem<'_>| {
             matches!(item, TreeItem::Letters(_) | TreeItem::Format(..) | TreeItem::Embed(_))

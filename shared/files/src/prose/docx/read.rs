@@ -6,7 +6,7 @@ use super::INDENT;
 use super::styles::{DocxListItem, ParagraphRole, Styles};
 use crate::FileError;
 use crate::element::Element;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::{Package, resolve_path};
 use crate::prose::from_html::{self, record_formatting_loss};
 use crate::prose::{SOURCE_ATTRIBUTE, escape_markup};
@@ -17,12 +17,12 @@ pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> 
     let main = main.ok_or(FileError::Unknown)?.target;
     let related = package.relationships(&main)?;
     let part = |kind: &str| related.iter().find(|it| it.kind == kind).map_or("", |it| &it.target);
-    package.visit_trees(part("comments"), &["comment"], |_| losses.add(Lost::Comments, 1))?;
+    package.visit_trees(part("comments"), &["comment"], |_| losses.add(LossKind::Comments, 1))?;
     let mut has_headers = false;
     for header in related.iter().filter(|it| matches!(&*it.kind, "header" | "footer")) {
         package.visit_trees(&header.target, &["t", "drawing"], |_| has_headers = true)?;
     }
-    losses.add(Lost::Headers, has_headers.into());
+    losses.add(LossKind::Headers, has_headers.into());
 
     let styles = Styles::read(package, part("styles"), part("numbering"))?;
     let mut reader = Reader {
@@ -73,11 +73,11 @@ struct Reader<'l> {
     styles: Styles,
     losses: &'l mut Losses,
     targets: BTreeMap<String, String>,
-    /// Our footnote and endnote numbers, keyed by reference element name and id.
+    /// The numbers assigned to footnotes and endnotes, keyed by reference element name and id.
     notes: BTreeMap<(String, String), usize>,
-    /// The instructions of the open fields.
+    /// The field codes of the Word fields that are currently open.
     fields: Vec<String>,
-    /// The current paragraph's text boxes, emitted after it.
+    /// Text boxes in the current paragraph. They are emitted after the paragraph ends.
     boxes: String,
 }
 
@@ -85,7 +85,8 @@ struct Reader<'l> {
 #[derive(Default)]
 struct Blocks {
     html: String,
-    /// The previous role, if adjacent paragraphs with that role share an element.
+    /// The previous paragraph's role, if consecutive paragraphs with that role are grouped into one HTML
+    /// element.
     group: Option<ParagraphRole>,
     /// The level and the last number of each open list.
     lists: Vec<(usize, Option<u32>)>,
@@ -107,7 +108,7 @@ impl Reader<'_> {
                     out.close(None, 0);
                     out.html.push_str(&self.table(child));
                 }
-                "altChunk" => self.losses.add(Lost::Objects, 1),
+                "altChunk" => self.losses.add(LossKind::Objects, 1),
                 "sdt" | "sdtContent" | "customXml" | "ins" => self.add_blocks(child, out),
                 _ => {}
             }
@@ -163,14 +164,14 @@ impl Reader<'_> {
         for row in table.find_all("tr") {
             let own = row.child("trPr");
             if own.and_then(|it| it.child("del")).is_some() {
-                self.losses.add(Lost::TrackedChanges, 1);
+                self.losses.add(LossKind::TrackedChanges, 1);
                 continue;
             }
             let skipped = own.and_then(|it| it.setting("gridBefore")?.parse::<u8>().ok()).unwrap_or(0);
             html.push_str(&format!("<tr>{}", "<td></td>".repeat(skipped.into())));
             for cell in row.find_all("tc") {
                 let property = |name| cell.child("tcPr")?.child(name)?.attribute("val");
-                self.losses.add(Lost::Merges, (property("vMerge").as_deref() == Some("restart")).into());
+                self.losses.add(LossKind::Merges, (property("vMerge").as_deref() == Some("restart")).into());
                 let span = escape_markup(&property("gridSpan").unwrap_or_default());
                 html.push_str(&format!("<td colspan=\"{span}\">{}</td>", self.blocks(cell)));
             }
@@ -185,14 +186,14 @@ impl Reader<'_> {
             match child.name() {
                 "pPr" | "sdtPr" | "Fallback" => {}
                 "r" => self.run(child, paragraph, role, out),
-                "del" | "moveFrom" => self.losses.add(Lost::TrackedChanges, 1),
+                "del" | "moveFrom" => self.losses.add(LossKind::TrackedChanges, 1),
                 "oMath" => {
-                    self.losses.add(Lost::Equations, 1);
+                    self.losses.add(LossKind::Equations, 1);
                     let parts: Vec<&str> = child.find_all("t").iter().map(|it| it.text.as_str()).collect();
                     out.push_str(&format!("<code>{}</code>", escape_markup(&parts.join(" "))));
                 }
                 name => {
-                    self.losses.add(Lost::TrackedChanges, (name == "ins").into());
+                    self.losses.add(LossKind::TrackedChanges, (name == "ins").into());
                     let address = match name {
                         "hyperlink" => {
                             child.attribute("id").and_then(|id| self.targets.get(&id)).map(|address| {
@@ -219,7 +220,7 @@ impl Reader<'_> {
                 "tab" => html.push('\t'),
                 "br" | "cr" => html.push_str("<br>"),
                 "noBreakHyphen" => html.push('\u{2011}'),
-                "sym" => self.losses.add(Lost::Letters, 1),
+                "sym" => self.losses.add(LossKind::Letters, 1),
                 "instrText" => {
                     self.fields.last_mut().into_iter().for_each(|field| field.push_str(&child.text))
                 }
@@ -240,7 +241,8 @@ impl Reader<'_> {
                 _ => {}
             }
         }
-        // A heading or quote style accounts for all of its formatting. Other styles may just make text bold.
+        // Ignore character formatting inherited from a heading or quote style, since the role already implies
+        // it. Body styles still apply, for example to make text bold.
         let property = |name| {
             let of_paragraph =
                 || self.styles.property(paragraph, "rPr", name).filter(|_| role == ParagraphRole::Body);
@@ -296,14 +298,16 @@ impl Reader<'_> {
             ));
         }
         if pictures.is_empty() {
-            self.losses
-                .add(if drawing.find_all("chart").is_empty() { Lost::Objects } else { Lost::Charts }, 1);
+            self.losses.add(
+                if drawing.find_all("chart").is_empty() { LossKind::Objects } else { LossKind::Charts },
+                1,
+            );
         }
     }
 }
 
 impl Blocks {
-    /// Closes elements so as to continue in `group`, nested in at most this many lists.
+    /// Closes open elements so that output can continue in `group`, at no more than the given list depth.
     fn close(&mut self, group: Option<ParagraphRole>, lists: usize) {
         let goes_on = group == self.group;
         if !goes_on && self.group == Some(ParagraphRole::Code) {

@@ -19,7 +19,8 @@ pub(super) struct Styles {
     /// The last number used per definition and level. Numbering instances that share a definition share a
     /// counter.
     counters: BTreeMap<(String, usize), u32>,
-    /// Numbering instances and levels that already have an item. A start override only applies to the first.
+    /// Numbering instances and levels that already have an item. A start override only applies to the first
+    /// item.
     begun: BTreeSet<(String, usize)>,
 }
 
@@ -40,11 +41,11 @@ pub(super) enum ParagraphRole {
 
 /// A paragraph that starts a list item.
 pub(super) struct DocxListItem {
-    /// Zero-based.
+    /// Zero-based nesting level.
     pub(super) level: usize,
     /// `None` for a bullet.
     pub(super) number: Option<u32>,
-    /// For a task, true if it is done.
+    /// Whether the item is checked, if it is a task.
     pub(super) is_done: Option<bool>,
 }
 
@@ -111,7 +112,7 @@ impl Styles {
         self.names(paragraph).find_map(named).or_else(outline).unwrap_or(ParagraphRole::Body)
     }
 
-    /// Returns the list item a paragraph starts, and advances the counter.
+    /// If the paragraph starts a list item, returns the item and advances the list counter.
     pub(super) fn item(&mut self, paragraph: &Element) -> Option<DocxListItem> {
         let own = self.property(paragraph, "pPr", "numPr")?;
         let (id, level) = (own.setting("numId")?, own.setting("ilvl").unwrap_or_else(|| "0".to_owned()));

@@ -12,7 +12,7 @@ use crate::prose::{CONTENT_BYTES_MAX, TextExport, content_too_large, escape_mark
 
 const SCHEMAS: &str = "http://schemas.openxmlformats.org";
 
-/// A4 with one-inch margins. These and the content area are in twips.
+/// Page setup for A4 with one-inch margins. Page and content area dimensions are in twips.
 const PAGE: &str = r#"<w:sectPr><w:pgSz w:w="11906" w:h="16838"/><w:pgMar w:top="1440" w:right="1440" w:bottom="1440" w:left="1440" w:header="720" w:footer="720" w:gutter="0"/></w:sectPr>"#;
 const WIDTH: usize = 9026;
 const HEIGHT: usize = 13_000;
@@ -20,7 +20,7 @@ const HEIGHT: usize = 13_000;
 /// Numbering ids 1 to 3 are for bullets and the two checkboxes. Numbered lists follow.
 const BULLETS: usize = 3;
 
-/// Returns the file.
+/// Generates the docx file.
 pub(in crate::prose) fn write(flow: &Flow, text: &TextExport, title: &str) -> Result<Vec<u8>, FileError> {
     let mut writer = Writer {
         text,
@@ -71,7 +71,7 @@ struct Writer<'t> {
     lists: Vec<(usize, u64)>,
     /// The id of the last numbered list at each level.
     open_lists: BTreeMap<usize, usize>,
-    /// Footnotes already referenced. Word allows only one reference each.
+    /// Footnotes that have already been referenced. Word allows only one reference per footnote.
     marked: BTreeSet<usize>,
     drawings: usize,
     is_in_note: bool,

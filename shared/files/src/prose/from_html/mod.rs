@@ -16,7 +16,7 @@ use writer::{AMPERSAND, HtmlWriter, SOURCE_TAG, escape_text};
 
 use super::{SOURCE_ATTRIBUTE, escape_markup, is_safe_url};
 use crate::FileError;
-use crate::losses::{Losses, Lost};
+use crate::losses::{LossKind, Losses};
 use crate::package::damaged;
 
 /// Maximum element nesting depth.
@@ -25,7 +25,7 @@ const DEPTH_MAX: usize = 200;
 /// Maximum row or column span of a cell.
 const SPAN_MAX: usize = 64;
 
-/// Elements that start a paragraph and mean nothing else in Markdown.
+/// Elements whose only effect in Markdown is to start a new paragraph.
 const BLOCKS: &str = "p div section article main header footer aside nav address center figure figcaption \
                       details summary dl dt dd caption fieldset form tr td th li";
 
@@ -106,8 +106,10 @@ impl Normalizer<'_> {
         match tag {
             _ if let Some(source) = attribute(node, SOURCE_ATTRIBUTE) => self.out.source(&source, look),
             "head" | "script" | "style" | "noscript" | "template" | "select" | "button" => {}
-            "video" | "audio" | "iframe" | "object" | "embed" | "canvas" => self.losses.add(Lost::Objects, 1),
-            "svg" => self.losses.add(Lost::Pictures, 1),
+            "video" | "audio" | "iframe" | "object" | "embed" | "canvas" => {
+                self.losses.add(LossKind::Objects, 1)
+            }
+            "svg" => self.losses.add(LossKind::Pictures, 1),
             "math" => self.math(node, look),
             "br" => self.out.line_break(),
             "hr" => self.out.block(&format!("<p>{}</p>", writer::source("---"))),
@@ -164,7 +166,7 @@ impl Normalizer<'_> {
                 look,
             );
         } else {
-            self.losses.add(Lost::Pictures, 1);
+            self.losses.add(LossKind::Pictures, 1);
             self.out.write_text(&words, look);
         }
     }
@@ -175,7 +177,7 @@ impl Normalizer<'_> {
                 self.out.source(&format!("${}$", text_content(&tex).trim().replace('\n', " ")), look)
             }
             None => {
-                self.losses.add(Lost::Equations, 1);
+                self.losses.add(LossKind::Equations, 1);
                 self.out.has_formats = true;
                 self.out.write_text(&linearize_math(node, DEPTH_MAX), look);
             }
@@ -199,7 +201,7 @@ impl Normalizer<'_> {
     /// Google Docs and LibreOffice put a nested list after its item, so an item ends where the next begins.
     fn list(&mut self, node: &Node<'_>, tag: &str, look: &InlineFormat) -> Result<(), FileError> {
         let numbers = numbers(node);
-        // Markdown lists can only count up by one. Other numbering becomes literal text.
+        // Markdown lists must be numbered consecutively. Any other numbering is written as literal text.
         let is_counted = tag == "ul" || numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]);
         let start = u16::try_from(numbers.first().copied().unwrap_or(1)).ok().filter(|_| is_counted);
         let (tag, mut labels) = if start.is_some() { (tag, Vec::new()) } else { ("ul", numbers) };
@@ -219,7 +221,8 @@ impl Normalizer<'_> {
         Ok(())
     }
 
-    /// The first row becomes the header. A merged cell becomes its first cell, padded with empty ones.
+    /// The first row becomes the header. Merged cells are split: the first cell keeps the content and the
+    /// rest are empty.
     fn table(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
         let rows = children(node).flat_map(|section| children(&section));
         let rows: Vec<_> = rows.filter(|it| it.tag_name() == Some("tr")).collect();
@@ -246,7 +249,7 @@ impl Normalizer<'_> {
                 }
                 let span = |name| attribute(&cell, name).and_then(|it| it.parse().ok()).unwrap_or(1usize);
                 let [columns, rows] = ["colspan", "rowspan"].map(|name| span(name).clamp(1, SPAN_MAX));
-                self.losses.add(Lost::Merges, (columns * rows > 1).into());
+                self.losses.add(LossKind::Merges, (columns * rows > 1).into());
                 self.line(tag, |walk| walk.descend(|walk| walk.node(&cell, look)))?;
                 self.out.block(&empty.repeat(columns - 1));
                 free_from.resize(free_from.len().max(column + columns), 0);
@@ -262,7 +265,7 @@ impl Normalizer<'_> {
 
 /// Records that formatting was lost. Counted only once.
 pub(super) fn record_formatting_loss(losses: &mut Losses) {
-    losses.add(Lost::TextLooks, (losses.count(Lost::TextLooks) == 0).into());
+    losses.add(LossKind::TextLooks, (losses.count(LossKind::TextLooks) == 0).into());
 }
 
 fn children<'a>(node: &Node<'a>) -> impl Iterator<Item = Node<'a>> + use<'a> {
@@ -301,7 +304,8 @@ fn numbers(list: &Node<'_>) -> Vec<i64> {
     items.iter().map(next).collect()
 }
 
-/// Linearizes MathML as a user would type it. Taking only its text would turn one half into 12.
+/// Converts MathML to linear notation, as a user would type it. Simply concatenating the text would turn the
+/// fraction 1/2 into 12.
 fn linearize_math(node: &Node<'_>, depth_left: usize) -> String {
     let elements = children(node).filter(|it| depth_left > 0 && it.tag_name().is_some());
     let parts: Vec<_> = elements.map(|it| linearize_math(&it, depth_left - 1)).collect();
@@ -319,8 +323,8 @@ fn linearize_math(node: &Node<'_>, depth_left: usize) -> String {
     }
 }
 
-/// Returns superscript or subscript text in a form that preserves its meaning, or `None` if none is needed,
-/// as in `1st` or `[2]`.
+/// Converts superscript or subscript text to a plain-text form that preserves its meaning. Returns `None` if
+/// no conversion is needed, as in `1st` or `[2]`.
 fn format_script(words: &str, is_raised: bool) -> Option<String> {
     let is_plain = !words.contains(char::is_alphanumeric)
         || words.trim().starts_with('[')

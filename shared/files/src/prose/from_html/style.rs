@@ -29,7 +29,7 @@ pub(super) struct ElementStyle {
     pub(super) is_raised: Option<bool>,
     /// True for monospaced text that does not wrap.
     pub(super) is_source: bool,
-    /// True if it has formatting that Markdown cannot express.
+    /// True if the element has formatting that Markdown cannot express.
     pub(super) has_other_looks: bool,
 }
 

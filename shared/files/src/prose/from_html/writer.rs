@@ -1,9 +1,10 @@
-//! Writes normalized HTML. Adjacent text with the same formatting shares tags, and spaces stay outside them.
+//! Writes normalized HTML. Adjacent text with the same formatting is wrapped in a single set of tags, with
+//! surrounding spaces placed outside the tags.
 
 use super::style::InlineFormat;
 use crate::prose::escape_markup;
 
-/// An element whose `title` is already Markdown.
+/// Tag name of an element whose `title` attribute holds raw Markdown.
 pub(super) const SOURCE_TAG: &str = "markdown-source";
 
 /// Placeholder for an ampersand that needs no escaping. `htmd` escapes every ampersand, even in link URLs.
@@ -15,7 +16,7 @@ enum TextContext {
     #[default]
     BetweenBlocks,
     Paragraph,
-    /// An item's first paragraph. It has no tag, so the list stays tight.
+    /// The first paragraph of a list item. It is written without a tag to produce a tight Markdown list.
     Item,
     /// A heading or a cell.
     Line,
@@ -31,7 +32,7 @@ pub(super) struct HtmlWriter {
     space: &'static str,
     /// Opening and closing tags of the open formats, outermost first.
     open: Vec<(String, String)>,
-    /// True if there is anything besides plain text paragraphs.
+    /// True if the output contains anything other than plain text paragraphs.
     pub(super) has_formats: bool,
 }
 
@@ -86,7 +87,7 @@ impl HtmlWriter {
         }
     }
 
-    /// Two breaks end a paragraph.
+    /// Writes a line break. Two consecutive breaks end the paragraph.
     pub(super) fn line_break(&mut self) {
         if self.is_in_line() || self.space == "<br>" {
             self.gap();
@@ -154,7 +155,7 @@ impl HtmlWriter {
             self.html.len()
         };
         let signs = self.html.split_off(end);
-        // Likewise at the start: `a**(b**` is not bold.
+        // The same applies at the start of emphasis: `a**(b**` is not bold.
         let begins_emphasis = kept < wanted.len() && !look.is_code && look.link.is_none();
         let words = trim_leading_punctuation(html);
         let is_joined = space.is_empty() && self.has_words && !words.is_empty();
@@ -193,7 +194,7 @@ fn trim_trailing_punctuation(html: &str) -> &str {
     html.trim_end_matches(is_punctuation).trim_end_matches("&quot;").trim_end_matches(is_punctuation)
 }
 
-/// Escapes text or a URL for HTML. Without a semicolon it cannot contain an entity.
+/// Escapes text or a URL for HTML. Input that has no semicolon cannot contain an entity.
 pub(super) fn escape_text(words: &str) -> String {
     if words.contains(';') { escape_markup(words) } else { escape_markup(&words.replace('&', AMPERSAND)) }
 }

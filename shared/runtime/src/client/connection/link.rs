@@ -20,7 +20,8 @@ pub trait Connector: Display + Send + Sync + 'static {
     /// The replies to a request.
     type Replies: Replies;
 
-    /// Idle timeout for closing a connection, and then the link itself. `None` disables it.
+    /// Idle timeout after which the connection is closed, and later the link itself. `None` disables the
+    /// timeout.
     const IDLE_MAX: Option<Duration> = None;
 
     /// Connects and performs the handshake. Returns the connection and an empty reply collection.
@@ -30,7 +31,7 @@ pub trait Connector: Display + Send + Sync + 'static {
     /// [`Failure`] if the node cannot be reached in time or rejects the handshake.
     fn connect(&self) -> impl Future<Output = Result<(RespConnection, Self::Replies), Failure>> + Send;
 
-    /// Resolves, with the reason, when a connection to the node is no longer useful.
+    /// Completes when the connection to the node is no longer needed, and returns the reason.
     fn gone(&self) -> impl Future<Output = String> + Send {
         std::future::pending()
     }
@@ -50,7 +51,7 @@ pub struct NodeLink<R = Vec<Value>> {
 }
 
 impl<R: Replies> NodeLink<R> {
-    /// Creates a link to this connector's node, using this backoff between failed connection attempts.
+    /// Creates a link to the connector's node, using the given backoff between failed connection attempts.
     pub fn new(connector: impl Connector<Replies = R>, backoff: Backoff) -> NodeLink<R> {
         let (sender, requests) = mpsc::channel(IN_FLIGHT_REQUESTS_MAX);
         task::spawn(LinkTask { connector, requests, backoff, rng: Rng::from_system() }.run());

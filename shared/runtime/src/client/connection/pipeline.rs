@@ -1,7 +1,7 @@
 //! A pipelined connection that sends requests and receives replies in order.
 //!
-//! A single task does both. It batches all queued requests, writes as much as the socket accepts, and then
-//! reads.
+//! A single task handles both sending and receiving. It batches all queued requests, writes as much as the
+//! socket accepts, and then reads.
 
 use std::collections::VecDeque;
 use std::io;
@@ -36,7 +36,8 @@ pub(super) struct Pipeline<R> {
     queued: u64,
     /// Total bytes written to the socket on this connection.
     written: u64,
-    /// When data last arrived from the server, or when the first request followed an idle period.
+    /// The time when data was last received from the server, or when the first request after an idle period
+    /// was sent.
     heard: Instant,
 }
 
@@ -47,7 +48,7 @@ struct InFlight<R> {
     replies: R,
     /// `None` for the pipeline's internal requests.
     answer: Option<oneshot::Sender<RequestResult<R>>>,
-    /// Offset of its first byte in the output.
+    /// Offset of the request's first byte in the output stream.
     start: u64,
     timeout: Duration,
     _room: Option<OwnedSemaphorePermit>,
@@ -68,8 +69,8 @@ impl<R: Replies> Pipeline<R> {
         }
     }
 
-    /// Sends a request. Drops it if the caller has gone away, and rejects it if it is pinned to another
-    /// connection.
+    /// Sends a request. The request is dropped if the caller is no longer waiting, and rejected if it is
+    /// pinned to another connection.
     pub(super) fn admit(&mut self, queued: QueuedRequest<R>) {
         let QueuedRequest { request, answer, room } = queued;
         if answer.is_closed() {
@@ -103,7 +104,7 @@ impl<R: Replies> Pipeline<R> {
         self.output.extend_from_slice(&request.bytes);
     }
 
-    /// Runs until the connection fails or goes idle, or the node is `gone`, and returns the reason. Returns
+    /// Runs until the connection fails or goes idle, or `gone` completes, and returns the reason. Returns
     /// `None` once all senders are dropped.
     pub(super) async fn run(
         &mut self,
@@ -185,8 +186,8 @@ impl<R: Replies> Pipeline<R> {
         if !nonblocking::read(&connection.stream, &mut connection.input)? {
             return Ok(());
         }
-        // Data for an abandoned reply does not keep the connection alive. Otherwise later requests would have
-        // to wait for all of it.
+        // Data received for a canceled request does not reset the timeout. Otherwise later requests would
+        // have to wait for the entire unwanted reply.
         let is_given_up = |answer: &oneshot::Sender<RequestResult<R>>| answer.is_closed();
         let oldest = self.in_flight.front().and_then(|oldest| oldest.answer.as_ref());
         if !oldest.is_some_and(is_given_up) {

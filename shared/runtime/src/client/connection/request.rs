@@ -17,7 +17,7 @@ pub struct LinkRequest {
     pub bytes: Bytes,
     /// Number of expected replies; at least one.
     pub replies: usize,
-    /// Maximum time without data from the server, once earlier requests have their replies.
+    /// Maximum time to wait for data from the server, counted from when all earlier requests have completed.
     pub timeout: Duration,
     /// If set, pins the request to the connection with this id.
     pub only_on: Option<u64>,
@@ -28,11 +28,11 @@ pub struct LinkRequest {
 pub(super) struct QueuedRequest<R> {
     pub(super) request: LinkRequest,
     pub(super) answer: oneshot::Sender<RequestResult<R>>,
-    /// Its share of the link's byte budget, released when the request completes.
+    /// The permit for the request's bytes in the link's queue. Released when the request completes.
     pub(super) room: OwnedSemaphorePermit,
 }
 
-/// The replies collected for one request. Each starts as a clone of an empty collection.
+/// The replies collected for one request. Every request starts with a clone of an empty collection.
 pub trait Replies: Clone + Send + 'static {
     /// Consumes the next reply, of the given byte length, from the connection's input buffer.
     ///
@@ -59,9 +59,9 @@ pub type RequestResult<R = Vec<Value>> = Result<Reply<R>, Failure>;
 /// The replies to one request, and the connection they arrived on.
 #[derive(Debug)]
 pub struct Reply<R = Vec<Value>> {
-    /// The expected number of replies, which may include errors.
+    /// The replies, exactly as many as expected. Some may be errors.
     pub values: R,
-    /// Id of the connection that carried them, unique within the process.
+    /// Id of the connection that the replies arrived on, unique within the process.
     pub connection: u64,
 }
 

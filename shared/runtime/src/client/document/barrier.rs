@@ -1,11 +1,12 @@
-//! Per-shard barriers, which determine when edits are *saved*.
+//! Per-shard durability barriers, which confirm that published edits are *saved*.
 //!
-//! While edits keep arriving, a barrier starts at most every [`BARRIER_INTERVAL_MS`], one at a time. It
-//! closes the segment, waits for its edits' replies and sends `WAITAOF`, or `WAIT` on servers that lack it.
+//! While edits keep arriving, barriers run one at a time, at most once every [`BARRIER_INTERVAL_MS`]. A
+//! barrier closes the current batch of edits, waits for their replies, and sends `WAITAOF` (or `WAIT` if the
+//! server does not support `WAITAOF`).
 //!
-//! A server only confirms writes made on the same connection, so the barrier uses the one that carried the
-//! edits. If that connection is lost, the primary may have restarted without them, so they are republished.
-//! This is a no-op if they did arrive.
+//! A server only confirms writes made on the same connection, so the barrier is sent on the same connection
+//! as the edits. If that connection is lost, the edits are republished, because the primary may have
+//! restarted and lost them. Republishing an edit that did arrive has no effect.
 //!
 //! While a primary has an [unsafe setting](crate::client::error::UnsafeSetting), no barrier succeeds.
 
@@ -50,7 +51,7 @@ struct ShardState {
 
 /// An edit being published. It belongs to a segment until dropped.
 #[derive(Debug)]
-pub(crate) struct EditInFlight {
+pub(crate) struct InFlightEdit {
     shard: Arc<ShardPublisher>,
     segment: u64,
 }
@@ -61,9 +62,9 @@ impl ShardPublisher {
     }
 
     /// Starts publishing an edit on the open segment's connection.
-    pub(super) fn begin_edit(self: &Arc<Self>) -> (Lane, EditInFlight) {
+    pub(super) fn begin_edit(self: &Arc<Self>) -> (Lane, InFlightEdit) {
         let segment = self.state.lock().segments.enter();
-        (Lane::Publish(Segments::lane(segment)), EditInFlight { shard: Arc::clone(self), segment })
+        (Lane::Publish(Segments::lane(segment)), InFlightEdit { shard: Arc::clone(self), segment })
     }
 
     /// Runs barriers until all edits are saved.
@@ -112,7 +113,7 @@ impl ShardPublisher {
         segment: u64,
         edits: Vec<(u64, UnsavedEdit)>,
     ) -> Vec<UnsavedEdit> {
-        // Usually one connection carried them all. Older connections can no longer be queried.
+        // Usually all the edits were sent on one connection. Earlier connections can no longer be queried.
         let Some(connection) = edits.iter().map(|(connection, _)| *connection).max() else {
             return Vec::new();
         };
@@ -141,7 +142,8 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
         } else {
             Command::new("WAIT").int(replicas).int(wait_ms)
         };
-        // The policy can change at any time and keys are evicted immediately, so every barrier checks it.
+        // Check the eviction policy on every barrier, because it can change at any time and takes effect
+        // immediately.
         let commands = [command, Command::new("INFO").arg("memory")];
         let mut request =
             Payload::read_batch(Route::Any, &commands).request(false, core.config.reply_deadline + WAIT);
@@ -158,7 +160,8 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
             Value::Error(error) => {
                 core.capabilities.invalidate(primary);
                 if error.code() == "NOPERM" {
-                    // This condition persists, and every attempt republishes the edits.
+                    // Wait before retrying, because a permission error is persistent and every retry
+                    // republishes the edits.
                     sleep(WAIT).await;
                 }
                 return Err(error.to_string());
@@ -178,19 +181,19 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
     }
 }
 
-/// Returns true if a replica must also have the edits. A failed replica is absent from the slot map, in which
-/// case only the disk counts.
+/// Returns true if a replica must also acknowledge the edits. Failed replicas are not in the slot map, in
+/// which case writing to the primary's disk is sufficient.
 async fn has_replica(core: &Core, primary: &Address) -> Result<bool, String> {
     if core.topology.map().is_patched() {
         topology::refresh(core).await.map_err(|error| error.to_string())?;
     }
-    // Ignore a primary's confirmation if the cluster has replaced it.
+    // Ignore the confirmation if this node has since been replaced as primary.
     let map = core.topology.map();
     let shard = map.shard_at(primary).ok_or_else(|| format!("{primary} is no longer a primary"))?;
     Ok(!shard.replicas.is_empty())
 }
 
-impl EditInFlight {
+impl InFlightEdit {
     /// Records that the edit was published on this connection, so the segment's barrier covers it.
     pub(super) fn publish(self, connection: u64, edit: UnsavedEdit, publishers: &Arc<Publishers>) {
         let mut state = self.shard.state.lock();
@@ -203,7 +206,7 @@ impl EditInFlight {
     }
 }
 
-impl Drop for EditInFlight {
+impl Drop for InFlightEdit {
     fn drop(&mut self) {
         if self.shard.state.lock().segments.leave(self.segment) {
             self.shard.drained.notify_one();

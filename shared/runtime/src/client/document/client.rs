@@ -17,7 +17,7 @@ use shared::names::DocumentId;
 use shared::protocol::Message;
 use shared::resp::{ProtocolError, Value};
 
-/// The client for one document in the cluster. Clones share their tracking of *saved* edits.
+/// The client for one document in the cluster. Clones share the state that tracks which edits are *saved*.
 #[derive(Debug, Clone)]
 pub struct DocumentClient {
     client: Client,
@@ -40,11 +40,11 @@ pub struct OpenedDocument {
 /// Everything a reader needs to catch up.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CatchUp {
-    /// The saved state, if the log alone does not reach back far enough.
+    /// The saved state, if the log no longer contains all the edits the reader needs.
     pub state: Option<StoredState>,
-    /// Edits after that state, or after the reader's position, in order.
+    /// The edits that follow the saved state or the reader's position, in order.
     pub entries: Vec<LogEntry>,
-    /// The reader's position after applying all of this.
+    /// The reader's log position after applying the state and the entries.
     pub position: LogId,
 }
 
@@ -103,7 +103,7 @@ impl DocumentClient {
         self.publish_message(&Message::Awareness(update)).await
     }
 
-    /// Publishes a message on the channel without logging it, so *saved* does not apply.
+    /// Publishes a message on the channel without logging it, so the message is never persisted.
     ///
     /// # Errors
     ///
@@ -119,11 +119,11 @@ impl DocumentClient {
         self.client.call(command).await.map(drop)
     }
 
-    /// Waits until every publish started before this call is *saved* or has returned an error to its
-    /// publisher. [`Client::durability_guarantee`] describes what *saved* means.
+    /// Waits until every edit published before this call has either been *saved* or failed with an error. See
+    /// [`Client::durability_guarantee`] for what *saved* guarantees.
     ///
-    /// If a connection is lost before its edits are saved, they are republished and this just takes longer.
-    /// It does not return while the servers cannot save, so use a timeout.
+    /// If a connection is lost before its edits are saved, they are republished and the wait continues. The
+    /// call waits indefinitely while the servers are unable to save, so use a timeout.
     pub async fn wait_until_saved(&self) {
         self.unsaved.wait().await;
     }
@@ -165,8 +165,8 @@ impl DocumentClient {
         self.read(position, false).await
     }
 
-    /// Reads the log page by page. Each transaction also reads how much of the log the state covers, so a
-    /// trim between pages is detected.
+    /// Reads the log page by page. Each transaction also reads the saved state's log position, to detect
+    /// whether the log was trimmed between pages.
     async fn read(&self, since: LogId, want_state: bool) -> Result<CatchUp, ClientError> {
         let mut caught = CatchUp { state: None, entries: Vec::new(), position: since };
         let mut want_state = want_state;
@@ -183,7 +183,7 @@ impl DocumentClient {
                 let [whole, page] = self.fetch_page(whole, caught.position).await?;
                 caught.state = if whole.is_null() { None } else { Some(decode_state(whole)?) };
                 let covers = caught.state.as_ref().map_or(LogId::START, |state| state.covers);
-                // The state covers these edits, so they need not be applied.
+                // The saved state already includes these edits, so skip them.
                 caught.entries.retain(|entry| entry.id > covers);
                 caught.position = caught.position.max(covers);
                 page
@@ -226,7 +226,7 @@ impl DocumentClient {
         Command::new("XADD").key(self.id.log_key()).arg("*").arg(UPDATE_FIELD).arg(update)
     }
 
-    /// Like the above, for an empty log that should continue after this position.
+    /// Like `log_command`, but for an empty log whose entries should start after the given position.
     pub fn log_command_at(&self, position: LogId, update: &[u8]) -> Command {
         Command::new("XADD").key(self.id.log_key()).arg(position.to_string()).arg(UPDATE_FIELD).arg(update)
     }
@@ -237,6 +237,6 @@ fn decode_state(answer: Value) -> Result<StoredState, ClientError> {
     StoredState::decode(&answer.into_bytes().ok_or(unexpected)?).map_err(bad_state)
 }
 
-fn bad_state(error: super::state::BadState) -> ClientError {
+fn bad_state(error: super::state::StoredStateError) -> ClientError {
     ClientError::Protocol(ProtocolError::Reply(error.to_string()))
 }

@@ -10,17 +10,17 @@ use shared::resp::Value;
 /// The log entry field that holds the update.
 pub(crate) const UPDATE_FIELD: &str = "u";
 
-/// The field that holds its author, if one is known.
+/// The log entry field that holds the author, if known.
 pub(crate) const AUTHOR_FIELD: &str = "a";
 
 /// One edit in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogEntry {
-    /// Its position in the log.
+    /// The entry's position in the log.
     pub id: LogId,
     /// One Yjs v1 update, as published. Not yet validated.
     pub update: Bytes,
-    /// Its author as a JSON object, or empty.
+    /// The edit's author as a JSON object, or empty if unknown.
     pub author: Bytes,
 }
 
@@ -34,7 +34,7 @@ impl LogEntry {
 /// The reply to one `XRANGE`.
 #[derive(Debug)]
 pub(super) struct LogPage {
-    /// Its edits. Entries without an update come from other applications and are skipped.
+    /// The edits on this page. Entries without an update come from other applications and are skipped.
     pub(super) entries: Vec<LogEntry>,
     /// Number of entries in the reply, including skipped ones.
     pub(super) count: usize,

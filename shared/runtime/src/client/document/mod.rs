@@ -7,20 +7,20 @@
 //!
 //! # Gaps
 //!
-//! Channel messages are y-protocols messages with no sequence number, so a receiver cannot tell from one that
-//! another is missing. There are two signs of a gap. In either case the receiver reads the log from the last
-//! entry it applied ([`DocumentClient::read_log_since`]):
+//! Channel messages are y-protocols messages with no sequence numbers, so a receiver cannot detect a gap from
+//! the messages alone. Two conditions indicate a gap. In either case, the receiver reads the log starting
+//! from the last entry it applied ([`DocumentClient::read_log_since`]):
 //!
 //! - The subscription reports [`Event::Lost`](super::Event::Lost), and later `Resumed`. Read the log after
 //!   `Resumed`, because messages can be missing until then.
 //! - The document has pending updates (yrs: `has_missing_updates`): an update arrived before one it depends
 //!   on.
 //!
-//! Reading too much is harmless, because applying an edit twice is a no-op.
+//! Rereading entries is harmless, because applying an edit twice is a no-op.
 //!
 //! # Layout
 //!
-//! - [`DocumentClient`]: open, publish, saved.
+//! - [`DocumentClient`]: opens a document, publishes edits and waits until they are saved.
 //! - [`log_id`], [`log`]: the log, and positions in it.
 //! - [`state`]: the binary form of `doc:{ID}:state`.
 //! - `publisher`, `barrier`, `segment`: publish edits and determine when they are *saved*.

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-use super::barrier::{EditInFlight, ShardPublisher};
+use super::barrier::{InFlightEdit, ShardPublisher};
 use super::log::{AUTHOR_FIELD, UPDATE_FIELD};
 use super::log_id::LogId;
 use super::segment::UnsavedEdit;
@@ -39,9 +39,9 @@ pub(crate) struct Publishers {
 }
 
 impl LaneSelector for Publishers {
-    type Guard = EditInFlight;
+    type Guard = InFlightEdit;
 
-    fn choose(&self, node: &Address) -> (Lane, EditInFlight) {
+    fn choose(&self, node: &Address) -> (Lane, InFlightEdit) {
         let mut shards = self.shards.lock();
         let shard = shards.entry(node.clone()).or_insert_with(|| Arc::new(ShardPublisher::new(node.clone())));
         shard.begin_edit()
@@ -113,15 +113,15 @@ impl Publishers {
         }
     }
 
-    /// Records edits covered by a barrier.
+    /// Records that a barrier has confirmed these edits as saved.
     pub(super) fn record_saved(&self, edits: usize) {
         self.not_saved.fetch_sub(edits, Ordering::Relaxed);
     }
 }
 
 impl Client {
-    /// Waits until no edit to any document is still being *saved*. Returns the total number of edits this
-    /// client has abandoned. Use with a timeout.
+    /// Waits until no document has edits waiting to be *saved*. Returns the total number of edits this client
+    /// has abandoned. Use with a timeout.
     pub async fn wait_until_settled(&self) -> usize {
         let publishers = self.publishers();
         let _all = publishers.room.acquire_many(u32::try_from(UNSAVED_BYTES_MAX).unwrap_or(u32::MAX)).await;
@@ -153,14 +153,15 @@ fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
     }
 }
 
-/// The sequence number of an edit still waiting for capacity. Marks the edit as closed on drop.
+/// The sequence number of an edit that is still waiting for buffer capacity. Dropping the guard marks the
+/// edit as no longer pending.
 struct SequenceGuard<'a> {
     unsaved: &'a UnsavedTracker,
     number: u64,
 }
 
 impl SequenceGuard<'_> {
-    /// Transfers responsibility for closing the edit to the [`UnsavedEdit`].
+    /// Disarms the guard, making the [`UnsavedEdit`] responsible for marking the edit as finished.
     fn disarm(self) {
         std::mem::forget(self);
     }

@@ -1,8 +1,9 @@
-//! A segment is the set of edits covered by one barrier. They all use one connection to one shard.
+//! A segment is a batch of edits confirmed by one durability barrier. All edits in a segment are sent to the
+//! same shard over the same connection.
 //!
-//! Edits join the open segment. A barrier closes it and opens the next on the other connection. Once the
-//! closed segment has no edits in flight, `WAITAOF` on its connection covers them all. This module does no
-//! I/O; see `barrier`.
+//! New edits are added to the open segment. A barrier closes that segment and opens a new one on the other
+//! connection. Once the closed segment has no edits in flight, a single `WAITAOF` on its connection confirms
+//! all its edits. This module does no I/O; see `barrier`.
 
 use std::sync::Weak;
 
@@ -18,12 +19,12 @@ pub(super) struct UnsavedEdit {
     pub(super) document: DocumentId,
     /// One Yjs v1 update.
     pub(super) update: Bytes,
-    /// Its author as JSON, or empty.
+    /// The edit's author as JSON, or empty if unknown.
     pub(super) author: Bytes,
-    /// Notified when the edit is saved. Dangling once no one can wait for it.
+    /// The tracker to notify when the edit is saved. It is dropped once no caller can wait for the edit.
     pub(super) unsaved: Weak<UnsavedTracker>,
     pub(super) number: u64,
-    /// Its share of the unsaved byte budget.
+    /// The permit that counts this edit against the limit on unsaved bytes.
     pub(super) _room: OwnedSemaphorePermit,
 }
 
@@ -35,7 +36,8 @@ impl Drop for UnsavedEdit {
     }
 }
 
-/// A shard's segments: the open one that new edits join, and the closed one covered by the running barrier.
+/// A shard's two segments: the open segment, which collects new edits, and the closed segment, which the
+/// running barrier is confirming.
 #[derive(Debug, Default)]
 pub(super) struct Segments {
     open: Segment,
@@ -65,8 +67,8 @@ impl Segments {
         }
     }
 
-    /// Records that an edit in this segment finished, published or not. Returns true if none remain in
-    /// flight, so a waiting barrier can proceed.
+    /// Records that a publish attempt in this segment has finished, successfully or not. Returns true if no
+    /// edits remain in flight, so a waiting barrier can proceed.
     pub(super) fn leave(&mut self, number: u64) -> bool {
         let Some(segment) = self.segment(number) else { return false };
         segment.in_flight -= 1;
@@ -78,7 +80,7 @@ impl Segments {
         self.open.in_flight > 0 || !self.open.edits.is_empty()
     }
 
-    /// Closes the open segment for a barrier. New edits enter the next one.
+    /// Closes the open segment so that a barrier can confirm it. New edits are added to the next segment.
     pub(super) fn close(&mut self) {
         let next = Segment { number: self.open.number + 1, ..Segment::default() };
         debug_assert!(self.closed.is_none());

@@ -7,7 +7,7 @@
 //! | 1 to 16 | id of the last log entry covered: milliseconds, sequence (64-bit big-endian) |
 //! | from 17 | one Yjs v1 update |
 //!
-//! A state that covers none of the log, such as an imported document's, has the id 0-0.
+//! A state that includes no log entries, such as that of an imported document, has the id 0-0.
 
 use std::io::Read;
 use std::ops::RangeInclusive;
@@ -21,8 +21,9 @@ use super::log_id::LogId;
 const PLAIN: u8 = 1;
 const COMPRESSED: u8 = 2;
 
-/// Size range, in bytes, of updates that get compressed. Most documents are closed and only occupy node
-/// memory. Smaller updates would gain little, and larger ones would block other work.
+/// Size range, in bytes, of updates that are compressed. Compression saves node memory, which is the only
+/// cost of a closed document, and most documents are closed. Compressing smaller updates would gain little,
+/// and compressing larger ones would block other work.
 const COMPRESSED_BYTES: RangeInclusive<usize> = 4 * 1024..=256 * 1024;
 
 /// Header size in bytes.
@@ -39,7 +40,7 @@ pub struct StoredState {
 
 /// An error decoding a stored state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum BadState {
+pub enum StoredStateError {
     /// The header is truncated.
     #[error("the document state has a truncated header ({0} bytes)")]
     Short(usize),
@@ -68,9 +69,9 @@ impl StoredState {
     ///
     /// # Errors
     ///
-    /// [`BadState::Version`] if the format is unknown, [`BadState::Short`] if the header is truncated, or
-    /// [`BadState::Compression`] if the data is corrupt.
-    pub fn decode(bytes: &Bytes) -> Result<StoredState, BadState> {
+    /// [`StoredStateError::Version`] if the format is unknown, [`StoredStateError::Short`] if the header is
+    /// truncated, or [`StoredStateError::Compression`] if the data is corrupt.
+    pub fn decode(bytes: &Bytes) -> Result<StoredState, StoredStateError> {
         let (covers, update) = (StoredState::decode_header(bytes)?, bytes.slice(HEADER_BYTES..));
         if bytes[0] == PLAIN {
             return Ok(StoredState { covers, update });
@@ -83,26 +84,27 @@ impl StoredState {
             Ok(length) if COMPRESSED_BYTES.contains(&length) => {
                 Ok(StoredState { covers, update: whole.into() })
             }
-            _ => Err(BadState::Compression),
+            _ => Err(StoredStateError::Compression),
         }
     }
 
-    /// Decodes the last log position a state covers from its first [`HEADER_BYTES`].
+    /// Decodes a state's log position from its first [`HEADER_BYTES`] bytes.
     ///
     /// # Errors
     ///
-    /// [`BadState::Version`] if the format is unknown, or [`BadState::Short`] if the header is truncated.
-    pub fn decode_header(bytes: &[u8]) -> Result<LogId, BadState> {
+    /// [`StoredStateError::Version`] if the format is unknown, or [`StoredStateError::Short`] if the header
+    /// is truncated.
+    pub fn decode_header(bytes: &[u8]) -> Result<LogId, StoredStateError> {
         match bytes.first() {
             Some(&version) if ![PLAIN, COMPRESSED].contains(&version) => {
-                return Err(BadState::Version(version));
+                return Err(StoredStateError::Version(version));
             }
             _ => {}
         }
         let id = bytes
             .get(1..HEADER_BYTES)
             .and_then(|id| id.try_into().ok())
-            .ok_or(BadState::Short(bytes.len()))?;
+            .ok_or(StoredStateError::Short(bytes.len()))?;
         Ok(LogId::from_bytes(id))
     }
 }
@@ -129,13 +131,13 @@ mod tests {
         let bytes = Bytes::from(StoredState::encode(LogId::START, &update));
         assert!(bytes.len() < update.len() / 2);
         assert_eq!(StoredState::decode(&bytes), Ok(StoredState { covers: LogId::START, update }));
-        assert_eq!(StoredState::decode(&bytes.slice(..bytes.len() - 9)), Err(BadState::Compression));
+        assert_eq!(StoredState::decode(&bytes.slice(..bytes.len() - 9)), Err(StoredStateError::Compression));
     }
 
     #[test]
     fn rejects_corrupt_states() {
-        assert_eq!(StoredState::decode(&Bytes::new()), Err(BadState::Short(0)));
-        assert_eq!(StoredState::decode(&Bytes::from_static(&[1; 16])), Err(BadState::Short(16)));
-        assert_eq!(StoredState::decode(&Bytes::from_static(&[3; 40])), Err(BadState::Version(3)));
+        assert_eq!(StoredState::decode(&Bytes::new()), Err(StoredStateError::Short(0)));
+        assert_eq!(StoredState::decode(&Bytes::from_static(&[1; 16])), Err(StoredStateError::Short(16)));
+        assert_eq!(StoredState::decode(&Bytes::from_static(&[3; 40])), Err(StoredStateError::Version(3)));
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// Assigns sequence numbers to a document client's edits. An edit stays open until it is saved or abandoned.
+/// Assigns sequence numbers to a document client's edits. An edit is pending until it is saved or abandoned.
 #[derive(Debug, Default)]
 pub(super) struct UnsavedTracker {
     state: Mutex<State>,
@@ -19,7 +19,7 @@ struct State {
 }
 
 impl UnsavedTracker {
-    /// Opens a new edit, and returns its number.
+    /// Registers a new pending edit and returns its sequence number.
     pub(super) fn begin(&self) -> u64 {
         let mut state = self.state.lock();
         let number = state.next;
@@ -28,7 +28,7 @@ impl UnsavedTracker {
         number
     }
 
-    /// Closes an edit that was saved, or was abandoned with an error to its publisher.
+    /// Marks an edit as finished, either because it was saved or because publishing it returned an error.
     pub(super) fn close(&self, number: u64) {
         let mut state = self.state.lock();
         let oldest = state.open.first() == Some(&number);
@@ -39,12 +39,12 @@ impl UnsavedTracker {
         }
     }
 
-    /// Number of open edits.
+    /// Number of pending edits.
     pub(super) fn count(&self) -> usize {
         self.state.lock().open.len()
     }
 
-    /// Waits until all currently open edits are closed.
+    /// Waits until all currently pending edits have finished.
     pub(super) async fn wait(&self) {
         let target = self.state.lock().next;
         loop {

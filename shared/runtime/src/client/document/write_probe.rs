@@ -48,7 +48,7 @@ impl Client {
 fn probe_keys(map: &SlotMap, primary: &Address) -> Vec<String> {
     let is_its = |slot| map.owner(slot) == Some(primary);
     let count = Slot::all().filter(|slot| is_its(*slot)).take(KEYS_MAX).count();
-    // The numbers below 110,000 cover every slot.
+    // Hash tags below 110,000 are enough to reach every slot.
     let keys = (0..u32::MAX).map(|tag| format!("doc:{{{tag}}}:health"));
     keys.filter(|key| is_its(Slot::for_key(key.as_bytes()))).take(count).collect()
 }

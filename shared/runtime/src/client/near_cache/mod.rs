@@ -1,10 +1,11 @@
 //! A near cache, which holds string values in this process until their node invalidates them.
 //!
-//! It has a dedicated connection to each node, with `CLIENT TRACKING ON`. One task reads replies and
+//! The cache has a dedicated connection to each node, with `CLIENT TRACKING ON`. One task reads replies and
 //! invalidations in order, so a value is never stored or served after its invalidation arrives. A lease
-//! covers invalidations that cannot be delivered: see [`NEAR_CACHE_LEASE_MS`].
+//! limits staleness when invalidations cannot be delivered: see [`NEAR_CACHE_LEASE_MS`].
 //!
-//! If anything fails on that connection, the read falls back to the regular [`Client`] and is not cached.
+//! If a read on the tracking connection fails, it falls back to the regular [`Client`] and the result is not
+//! cached.
 //!
 //! # Layout
 //!

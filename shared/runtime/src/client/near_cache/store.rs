@@ -1,4 +1,4 @@
-//! The cached values from one node, in bounded memory.
+//! A size-limited cache of the values from one node.
 //!
 //! Values are kept in two generations. When the young one fills up, it replaces the old one. A read moves a
 //! value back to the young generation, so hot keys stay cached.
@@ -21,7 +21,8 @@ pub(super) struct Store {
     old: BTreeMap<Box<[u8]>, CachedValue>,
     young_bytes: usize,
     generation_bytes_max: usize,
-    /// Lease expiry. Past this point, an invalidation could be stuck in transit.
+    /// When the lease expires. After that, cached values may be stale, because an invalidation could have
+    /// been delayed.
     pub(super) trusted_until: Option<Instant>,
 }
 

@@ -26,13 +26,13 @@ const PING_AFTER: Duration = Duration::from_millis(NEAR_CACHE_LEASE_MS / 4);
 /// Minimum interval between connections to a node.
 const RECONNECT_AFTER: Duration = Duration::from_secs(1);
 
-/// A GET, or a PING if there is no key. On failure, its sender is dropped.
+/// A GET request, or a PING if there is no key. On failure, the reply sender is dropped.
 struct ReadRequest {
     key: Option<Box<[u8]>>,
     answer: oneshot::Sender<CachedValue>,
 }
 
-/// A handle to the task, which exits when this is dropped or its connection is lost.
+/// A handle to the tracking task. The task exits when the handle is dropped or the connection is lost.
 pub(super) struct Tracker {
     store: Arc<Mutex<Store>>,
     reads: mpsc::Sender<ReadRequest>,
@@ -69,8 +69,8 @@ impl Tracker {
         self.request(Some(key.into())).await
     }
 
-    /// Waits for the invalidations the node has queued so far. If it does not reply, everything is
-    /// invalidated.
+    /// Waits for the invalidations the node has queued so far. If the node does not reply, all its cached
+    /// values are invalidated.
     pub(super) async fn sync(&self) {
         if self.request(None).await.is_none() {
             let mut store = self.store.lock();
@@ -149,7 +149,8 @@ async fn send(connection: &mut RespConnection, words: &[&[u8]], deadline: Instan
     connection.write(&request, deadline).await
 }
 
-/// Evicts the keys listed in a push. After FLUSHALL, Redis lists none.
+/// Evicts the keys listed in an invalidation message. After FLUSHALL, Redis sends the message without a key
+/// list.
 fn invalidate(store: &mut Store, push: &[Value]) {
     match push {
         [kind, ..] if kind.as_str() != Some("invalidate") => {}

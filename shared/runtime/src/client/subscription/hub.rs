@@ -1,7 +1,7 @@
 //! Chooses the node for each subscription.
 //!
 //! Each subscriber is attached to one node's connection. If the connection is lost or the slot migrates, the
-//! subscriber returns to the hub, which reassigns it to the slot's current owner.
+//! subscriber is handed back to the [`Hub`], which reassigns it to the slot's current owner.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,10 +38,10 @@ pub(super) struct Subscriber {
     pub(super) queue: Arc<SubscriptionQueue>,
     /// The caller waiting for the first confirmation.
     pub(super) ready: Option<oneshot::Sender<Result<(), ServerError>>>,
-    /// True if the reader got `Lost`, but not yet `Resumed`.
+    /// True if `Lost` has been sent to the reader but `Resumed` has not.
     pub(super) lost: bool,
     backoff: Backoff,
-    /// Earliest time to assign the subscriber.
+    /// Earliest time at which the subscriber can be assigned to a node.
     due: Instant,
 }
 
@@ -78,7 +78,8 @@ impl Hub {
     pub(crate) fn start(core: Arc<Core>) -> Hub {
         let (subscribers, received) = mpsc::channel(WAITING_MAX);
         // The task holds no sender, so it exits when every handle is dropped.
-        let assigner = Assigner { core: Arc::clone(&core), unassigned: Vec::new(), links: BTreeMap::new() };
+        let assigner =
+            TopicAssigner { core: Arc::clone(&core), unassigned: Vec::new(), links: BTreeMap::new() };
         let (returned, returns) = mpsc::channel(WAITING_MAX);
         task::spawn(assigner.run(received, returned, returns));
         Hub { core, subscribers }
@@ -115,14 +116,14 @@ impl Hub {
 }
 
 /// The task that assigns subscribers to nodes.
-struct Assigner {
+struct TopicAssigner {
     core: Arc<Core>,
-    /// Subscribers without a node.
+    /// Subscribers that are not yet assigned to a node.
     unassigned: Vec<Subscriber>,
     links: BTreeMap<Address, SubscriberLink>,
 }
 
-impl Assigner {
+impl TopicAssigner {
     async fn run(
         mut self,
         mut subscribers: mpsc::Receiver<Subscriber>,
@@ -151,7 +152,7 @@ impl Assigner {
         }
     }
 
-    /// Assigns every subscriber that is due.
+    /// Assigns a node to every subscriber whose retry time has passed.
     fn assign(&mut self, returned: &mpsc::Sender<Vec<Subscriber>>) {
         self.links.retain(|_, link| !link.is_closed());
         self.unassigned.retain(|subscriber| !subscriber.queue.is_reader_closed());
@@ -179,8 +180,8 @@ impl Assigner {
         }
     }
 
-    /// Picks the node for a topic: the slot's owner for a sharded channel, otherwise preferably one the hub
-    /// is already connected to.
+    /// Picks the node for a topic. A sharded channel uses its slot's owner. For other topics, a node with an
+    /// existing connection is preferred.
     fn node_for(&self, topic: &SubscriptionTopic) -> Option<Address> {
         let map = self.core.topology.map();
         if let Some(slot) = topic.slot() {

@@ -33,7 +33,8 @@ pub(super) struct SubscriberLink {
 }
 
 impl SubscriberLink {
-    /// Adds a subscriber. Returns it if the link is closed or its queue is full.
+    /// Adds a subscriber. Returns the subscriber to the caller if the link is closed or the link's queue is
+    /// full.
     pub(super) fn try_add(&self, subscriber: Subscriber) -> Option<Subscriber> {
         match self.subscribers.try_send(subscriber) {
             Ok(()) => None,
@@ -116,7 +117,7 @@ struct SubscriberConnection {
     asked: VecDeque<Request>,
     /// When data last arrived from the server.
     heard: Instant,
-    /// True if a `PING` was sent since then.
+    /// True if a `PING` has been sent since data was last received.
     pinged: bool,
 }
 
@@ -230,7 +231,7 @@ impl SubscriberConnection {
         Ok(())
     }
 
-    /// Reads once. Returns the subscribers whose subscription the server has ended.
+    /// Reads from the socket once. Returns the subscribers whose subscriptions were terminated by the server.
     fn read(&mut self) -> io::Result<Vec<Subscriber>> {
         if !nonblocking::read(&self.connection.stream, &mut self.connection.input)? {
             return Ok(Vec::new());
@@ -300,8 +301,8 @@ impl SubscriberConnection {
         }
     }
 
-    /// Releases sharded channels whose slot has moved to another node, and all other topics if this node has
-    /// left the cluster.
+    /// Unsubscribes from sharded channels whose slot has moved to another node. If this node has left the
+    /// cluster, unsubscribes from all other topics too.
     fn release_moved(&mut self) -> Vec<Subscriber> {
         let map = self.core.topology.map();
         let here = map
@@ -317,7 +318,7 @@ impl SubscriberConnection {
         topics.into_iter().flat_map(|topic| self.release_topic(topic)).collect()
     }
 
-    /// Removes the subscribers of dropped readers, and unsubscribes from topics without readers.
+    /// Removes subscribers whose reader was dropped, and unsubscribes from topics that have no readers left.
     fn remove_dropped(&mut self) {
         let mut unread = Vec::new();
         for (topic, state) in &mut self.topics {

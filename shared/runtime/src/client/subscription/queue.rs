@@ -13,7 +13,7 @@ use shared::limits::{SUBSCRIPTION_BYTES_MAX, SUBSCRIPTION_MESSAGES_MAX};
 pub enum SubscriptionEvent {
     /// A message.
     Message {
-        /// The channel it was published on.
+        /// The channel the message was published on.
         channel: Bytes,
         /// The published bytes.
         payload: Bytes,
@@ -21,13 +21,13 @@ pub enum SubscriptionEvent {
     /// Messages may be missed from here on: the connection was lost, the slot moved, or the reader fell
     /// behind.
     Lost,
-    /// Delivery has resumed. Always follows a [`SubscriptionEvent::Lost`]. Messages sent in between are in
-    /// the log.
+    /// Delivery has resumed. Always follows a [`SubscriptionEvent::Lost`]. Messages sent between the two
+    /// events can be read from the log.
     Resumed,
 }
 
-/// A single-reader event queue. It is bounded because messages are counted and any two `Lost` events have a
-/// message between them.
+/// A single-reader event queue. Its size is bounded because the number of messages is limited and consecutive
+/// `Lost` events are coalesced.
 #[derive(Debug, Default)]
 pub(super) struct SubscriptionQueue {
     state: Mutex<State>,
@@ -39,7 +39,8 @@ struct State {
     events: VecDeque<SubscriptionEvent>,
     messages: usize,
     bytes: usize,
-    /// True if messages were dropped after the last event. Reported when the reader gets that far.
+    /// True if messages were dropped after the last queued event. The loss is reported once the reader has
+    /// consumed the queued events.
     overflowed: bool,
     /// True if the reader was dropped.
     left: bool,
@@ -71,7 +72,7 @@ impl SubscriptionQueue {
         let mut state = self.state.lock();
         state.overflowed = false;
         if state.events.back() == Some(&SubscriptionEvent::Resumed) {
-            // No message has arrived since, so this is the same gap.
+            // No message has arrived since the previous loss, so report both as one gap.
             state.events.pop_back();
         }
         if state.events.back() != Some(&SubscriptionEvent::Lost) {
@@ -154,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn full_queue_drops_messages_and_reports_loss() {
+    fn full_queue_drops_messages_and_notifies_reader() {
         let queue = SubscriptionQueue::default();
         for _ in 0..SUBSCRIPTION_MESSAGES_MAX + 10 {
             send(&queue, "m");
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn consecutive_losses_are_coalesced() {
+    fn consecutive_loss_notices_are_coalesced() {
         let queue = SubscriptionQueue::default();
         for _ in 0..100 {
             queue.push_lost();

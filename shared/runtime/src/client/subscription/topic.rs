@@ -12,7 +12,7 @@ pub(crate) enum SubscriptionKind {
     Plain,
     /// Cluster-wide channels matching a glob pattern.
     Pattern,
-    /// A named channel on its slot's owner.
+    /// A sharded channel, served by the node that owns its slot.
     Sharded,
 }
 
@@ -25,7 +25,7 @@ pub(crate) struct SubscriptionTopic {
 }
 
 impl SubscriptionTopic {
-    /// A sharded channel's slot, whose owner holds the subscription.
+    /// Returns the slot of a sharded channel. The subscription is made on that slot's owner.
     pub(crate) fn slot(&self) -> Option<Slot> {
         (self.kind == SubscriptionKind::Sharded).then(|| Slot::for_key(&self.name))
     }

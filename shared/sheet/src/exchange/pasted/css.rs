@@ -7,7 +7,7 @@ use html5gum::StartTag;
 use super::attribute;
 use crate::style::{Align, Style, blend, rgb};
 
-/// The CSS declarations for each class on a page. Excel puts all formatting there.
+/// The CSS declarations for each class in an HTML document. Excel stores all formatting in classes.
 #[derive(Default)]
 pub(super) struct CssClasses(HashMap<String, String>);
 
@@ -16,14 +16,15 @@ impl CssClasses {
         let sheets = html.split("<style").skip(1).filter_map(|rest| rest.split("</style").next());
         let rules = sheets.flat_map(|sheet| sheet.split('}')).filter_map(|rule| rule.rsplit_once('{'));
         let class = |(selector, declarations): (&str, &str)| {
-            // Each cell reads the declarations of its class.
+            // Limit the size of the declarations, because they are read again for every cell that uses the
+            // class.
             let name = selector.trim_end().rsplit_once('.').filter(|_| declarations.len() <= 2_000)?.1;
             Some((name.to_owned(), declarations.to_owned()))
         };
         CssClasses(rules.filter_map(class).collect())
     }
 
-    /// Applies the formatting of a cell tag, or of a tag before its first character.
+    /// Applies the formatting of a cell's own tag, or of a tag that precedes the cell's first character.
     pub(super) fn apply(&self, tag: &StartTag<()>, style: &mut Style) {
         match &tag.name[..] {
             b"b" | b"strong" | b"th" => style.bold = true,
@@ -53,7 +54,7 @@ fn apply_declaration(style: &mut Style, property: &str, value: &str) {
         "text-decoration" => {
             (style.underline, style.strike) = (value.contains("underline"), value.contains("line-through"))
         }
-        // Every app writes black on white for an unformatted cell.
+        // Every app specifies black text on a white background for unformatted cells.
         "color" => style.color = color(value).filter(|color| color != "#000000"),
         "background" | "background-color" => style.fill = color(value).filter(|color| color != "#ffffff"),
         "text-align" if value == "center" => style.align = Some(Align::Center),

@@ -126,7 +126,7 @@ impl HtmlCell {
         let as_text =
             || if self.text.is_empty() { CellInput::Nothing } else { CellInput::Text(self.text.clone()) };
         match &self.exact {
-            // An error also has a value, which is 0.
+            // Error cells also carry a numeric value of 0.
             Some(ExactValue::Number(..)) if self.text.starts_with('#') || self.text.starts_with("Err:") => {
                 as_text()
             }
@@ -146,7 +146,7 @@ impl HtmlCell {
     fn infer_format(&self, number: f64, context: &InputContext) -> Option<String> {
         let CellInput::Number(seen, format) = CellInput::parse(&self.text, context) else { return None };
         let Some(format) = format else {
-            // The text may show 1.23 for 1.2345.
+            // The display text may be rounded, such as 1.23 for 1.2345.
             let places = self.text.rsplit(['.', ',']).next().map_or(0, str::len);
             let rounded = format!("0.{}", "0".repeat(places));
             let is_rounded = number != seen && self.text.contains(['.', ',']) && places < 10;
@@ -267,7 +267,7 @@ fn exact_value(tag: &StartTag<()>) -> Option<ExactValue> {
         return google_value(&value, attribute(tag, "data-sheets-numberformat").as_deref());
     }
     match (attribute(tag, "x:num"), attribute(tag, "x:str")) {
-        // Without an exact value, the display text is the value.
+        // Fall back to the display text if there is no exact value.
         (Some(value), _) => number(&value).map(|number| ExactValue::Number(number, None)),
         (None, Some(_)) => Some(ExactValue::Text),
         (None, None) => None,

@@ -1,6 +1,6 @@
-//! Measures how soon edits are *saved* again after their document's primary is killed: from the first write
-//! that its slot accepts until everything typed by then is saved. Prints JSON. Run by `cargo xtask bench
-//! failover`.
+//! Measures how quickly edits are *saved* again after the primary for their document is killed. The time runs
+//! from the first write that the slot accepts until all edits made up to that point are saved. Prints JSON.
+//! Run by `cargo xtask bench failover`.
 
 // The benchmark exits on any fatal error.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -26,7 +26,7 @@ use self::blocking::{Disconnected, Socket};
 const KILLS: u64 = 10;
 /// Keystroke interval of a fast typist.
 const BETWEEN_LETTERS: Duration = Duration::from_millis(50);
-/// How long a typist polls before the next keystroke may be due.
+/// How long the client polls for messages before checking whether the next keystroke is due.
 const LISTEN: Duration = Duration::from_millis(1);
 const CLIENT: u64 = 7;
 
@@ -34,7 +34,7 @@ fn main() {
     let mut saved_ms: Vec<f64> = (0..KILLS).map(kill).collect();
     saved_ms.sort_by(f64::total_cmp);
     println!(
-        "{{\"failover_save_latency_ms\":{:.0},\"saved_again_max_ms\":{:.0}}}",
+        "{{\"failover_save_latency_ms\":{:.0},\"failover_save_latency_max_ms\":{:.0}}}",
         saved_ms[saved_ms.len() / 2],
         saved_ms.last().unwrap()
     );

@@ -1,5 +1,6 @@
-//! Measures how soon a typed value appears in the author's browser and in the others'. 20 users type into one
-//! spreadsheet with formulas. Starts a cluster and a service. Prints JSON, in milliseconds.
+//! Measures how quickly a typed value appears in the author's web client and in other users' clients. Starts
+//! a cluster and a service, and simulates 20 users typing into one spreadsheet with formulas. Prints the
+//! results as JSON, in milliseconds.
 
 // The benchmark exits on any fatal error.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -23,7 +24,7 @@ const LASTS: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
 struct Timings {
-    /// Author and time of each value.
+    /// The author of each value and the time it was typed.
     typed: Mutex<HashMap<String, (usize, Instant)>>,
     own: Mutex<Vec<Duration>>,
     others: Mutex<Vec<Duration>>,

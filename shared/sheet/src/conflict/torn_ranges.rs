@@ -1,8 +1,9 @@
-//! Conflicts between a row or column move and ranges that its author had not seen.
+//! Conflicts between a row or column move and concurrently written range references.
 //!
-//! A *tear* is a range that would have needed new endpoints had it been written before a
-//! [move](crate::grid::move_log). A user who writes such a range after the move confirms it in the same edit,
-//! so only tears caused by merging stay open. The same applies to rows or columns added next to a move.
+//! A move conflict ([`TornRange`]) is a range whose endpoints would have been adjusted if it had been written
+//! before a [move](crate::grid::move_log). When a user deliberately writes that range after the move, the
+//! same edit marks the conflict as resolved, so only conflicts caused by concurrent edits stay open. The same
+//! applies to rows or columns inserted next to the moved ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,28 +22,29 @@ use crate::{
     SheetId, Workbook, WorkbookChange,
 };
 
-/// Prefix of a tear's id. Confirmed ids are keys in the root `resolvedConflicts`.
+/// Prefix of move conflict ids. The ids of resolved conflicts are keys in the root `resolvedConflicts`.
 pub(super) const TEAR: &str = "move/";
 
-/// Id suffix for a range torn by undoing a move.
+/// Id suffix for a conflict caused by undoing a move.
 const UNDONE: &str = "/undone";
 
-/// The search stops at this many tears so that no document can exhaust memory.
+/// Maximum number of move conflicts to collect, so that a document cannot exhaust memory.
 const TEARS_MAX: usize = 200_000;
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
 
-/// The unconfirmed tears of a replica.
+/// A replica's unresolved move conflicts.
 #[derive(Debug, Default)]
-pub(crate) struct Tears {
-    /// By id. `None` while a tear makes no visible difference, for example because its rows are deleted.
-    unconfirmed: BTreeMap<String, Option<Tear>>,
-    /// The moves that they were derived from.
+pub(crate) struct TornRanges {
+    /// Move conflicts by id. The value is `None` while a conflict has no visible effect, for example because
+    /// its rows are deleted.
+    unconfirmed: BTreeMap<String, Option<TornRange>>,
+    /// The move logs that the conflicts were derived from.
     logs: Vec<Arc<MoveLog>>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Tear {
+pub(super) struct TornRange {
     sheet: SheetId,
     axis: Axis,
     mover: String,
@@ -59,22 +61,22 @@ struct StoredRange<'a> {
     sheet: &'a Sheet,
     /// Row and column anchors. `None` means the entire axis.
     anchors: [Option<[&'a str; 2]>; 2],
-    /// The cell whose formula contains it.
+    /// The cell whose formula contains the range.
     home: Option<(&'a Sheet, CellKey)>,
 }
 
-impl Tears {
-    pub(super) fn open(&self) -> impl Iterator<Item = (&String, &Tear)> {
+impl TornRanges {
+    pub(super) fn open(&self) -> impl Iterator<Item = (&String, &TornRange)> {
         self.unconfirmed.iter().filter_map(|(id, tear)| Some((id, tear.as_ref()?)))
     }
 
-    /// Returns the ids of all tears grouped under this one.
+    /// Returns the ids of all move conflicts in the same group as the given conflict.
     pub(super) fn ids_grouped_under(&self, id: &str) -> Vec<String> {
         let group = parse_id(id).map(|it| it.0);
         self.unconfirmed.keys().filter(|other| parse_id(other).map(|it| it.0) == group).cloned().collect()
     }
 
-    pub(super) fn get(&self, id: &str) -> Option<&Tear> {
+    pub(super) fn get(&self, id: &str) -> Option<&TornRange> {
         self.unconfirmed.get(id)?.as_ref()
     }
 }
@@ -112,8 +114,8 @@ impl SheetDocument {
         })
     }
 
-    /// Updates the tears after a transaction. New ones are confirmed if it `is_deliberate`; the update that
-    /// does so is returned.
+    /// Updates the move conflicts after a transaction. If `is_deliberate` is set, marks any new conflicts as
+    /// resolved and returns the resulting update.
     pub(crate) fn update_tears(
         &mut self,
         changes: &mut Vec<WorkbookChange>,
@@ -130,7 +132,7 @@ impl SheetDocument {
         let mut found = self.workbook.find_tears((!is_full).then_some(changes));
         self.document.read(|txn| {
             let is_confirmed = |id: &str| self.records.resolved.contains_key(txn, id);
-            // An undo tears only the ranges that were written for the moved order.
+            // Undoing a move only conflicts with ranges that were written while the move was in effect.
             found.retain(|id, _| !is_confirmed(id) && id.strip_suffix(UNDONE).is_none_or(is_confirmed));
         })?;
         let is_new = |id: &String, _: &mut _| is_deliberate && !self.tears.unconfirmed.contains_key(id);
@@ -140,7 +142,7 @@ impl SheetDocument {
         }
         hide_later_moves(&mut found);
         changes.extend((found != self.tears.unconfirmed).then_some(WorkbookChange::Conflicts));
-        self.tears = Tears { unconfirmed: found, logs };
+        self.tears = TornRanges { unconfirmed: found, logs };
         if confirmed.is_empty() {
             return Ok(None);
         }
@@ -153,8 +155,8 @@ impl SheetDocument {
         Ok(update)
     }
 
-    /// Confirms the formulas restored by an undo. They predate the undone moves, but can have the same
-    /// endpoints as a newer range.
+    /// Resolves the move conflicts of formulas restored by an undo. These formulas predate the undone moves,
+    /// but can have the same endpoints as a newer range.
     pub(crate) fn confirm_restored(&mut self, edit: &mut SheetEdit) -> Result<(), EnginePanic> {
         if self.tears.unconfirmed.is_empty() {
             return Ok(());
@@ -179,18 +181,19 @@ impl SheetDocument {
         }
     }
 
-    /// Restores a torn range's intended endpoints wherever it is used.
+    /// Restores the intended endpoints of a range affected by a move conflict, everywhere the range is used.
     pub(super) fn restore_range(&mut self, edit: &mut SheetEdit, id: &str) -> Result<(), EditError> {
-        let Some(Tear { sheet, axis, current, meant: Some(meant), .. }) = self.tears.get(id).cloned() else {
+        let Some(TornRange { sheet, axis, current, meant: Some(meant), .. }) = self.tears.get(id).cloned()
+        else {
             return Ok(());
         };
         self.replace_span(edit, &sheet, axis, current.span(axis), meant.span(axis))?;
-        // Undo recognizes a resolution by this root and reopens the conflict.
+        // Write to this root so that undo can identify the edit as a resolution and reopen the conflict.
         let resolved = self.records.resolved.clone();
         Ok(self.change(edit, |txn, _| _ = resolved.insert(txn, format!("{id}/restored"), true))?)
     }
 
-    pub(super) fn describe_tear(&self, id: &str, tear: &Tear) -> Option<Conflict> {
+    pub(super) fn describe_tear(&self, id: &str, tear: &TornRange) -> Option<Conflict> {
         let corner = Position { row: tear.current.first_row, col: tear.current.first_col };
         let (home, at) = tear.formula.clone().unwrap_or((tear.sheet.clone(), corner));
         let sheet = self.workbook.sheet(&home)?;
@@ -215,8 +218,9 @@ impl SheetDocument {
 }
 
 impl Workbook {
-    /// Finds tears in the given changes, or everywhere. Includes confirmed ones.
-    fn find_tears(&self, changes: Option<&[WorkbookChange]>) -> BTreeMap<String, Option<Tear>> {
+    /// Finds move conflicts, including resolved ones, in the given changes. Searches the whole workbook if
+    /// `changes` is `None`.
+    fn find_tears(&self, changes: Option<&[WorkbookChange]>) -> BTreeMap<String, Option<TornRange>> {
         let mut found = BTreeMap::new();
         self.visit_ranges(changes, &mut |range| {
             for axis in AXES {
@@ -229,8 +233,8 @@ impl Workbook {
                 let touching = Vec::from_iter(
                     all.filter(|(_, it, meant)| meant.is_some() || !it.is_undone && moved_ends(it) > 0),
                 );
-                // A move that is harmless alone can still collide with another move of the same rows or
-                // columns.
+                // A move that causes no conflict on its own can still conflict with another move of the same
+                // rows or columns.
                 let mut active = touching.iter().filter(|it| !it.1.is_undone);
                 let may_collide = active.clone().count() > 1 && active.any(|it| moved_ends(it.1) < 2);
                 for (key, moved, meant) in touching.iter().filter(|it| it.2.is_some() || may_collide) {
@@ -250,7 +254,7 @@ impl Workbook {
                 lines.logged_moves().filter(|_| changes.is_none_or(|it| it.iter().any(is_structural)))
             {
                 found.extend(moved.added_slots(lines).into_iter().map(|slot| {
-                    let tear = lines.position(lines.arrangement().rows.row(slot)).map(|at| Tear {
+                    let tear = lines.position(lines.arrangement().rows.row(slot)).map(|at| TornRange {
                         sheet: sheet.id().clone(),
                         axis,
                         mover: moved.author.clone(),
@@ -265,8 +269,8 @@ impl Workbook {
         found
     }
 
-    /// Visits the ranges of formulas, names, tables, dropdowns, charts and conditional formats: those that
-    /// may have changed, or all.
+    /// Visits the ranges used by formulas, names, tables, drop-down lists, charts and conditional formats. If
+    /// `changes` is given, only visits ranges that may have changed.
     fn visit_ranges(&self, changes: Option<&[WorkbookChange]>, visit: &mut dyn FnMut(StoredRange<'_>)) {
         let mut in_formula = |stored: &str, home: Option<(&Sheet, CellKey)>| {
             for piece in tokenize(stored) {
@@ -336,7 +340,8 @@ impl StoredRange<'_> {
         self.anchors[usize::from(axis == Axis::Col)]
     }
 
-    /// Returns the endpoint slots, unless it spans one row or column or the entire axis.
+    /// Returns the slots of the range's endpoints, or `None` if the range spans a single row or column or the
+    /// entire axis.
     fn slots(&self, axis: Axis) -> Option<[DimensionKey; 2]> {
         let [one, other] =
             self.anchors(axis)?.map(|id| self.sheet.dimension(axis).key_for_id(anchor::base_anchor(id)));
@@ -350,8 +355,8 @@ impl StoredRange<'_> {
         lines.span(one, other)
     }
 
-    /// Describes the visible difference, if any, from a range with other endpoints.
-    fn tear(&self, axis: Axis, moved: &Move, ends: Option<[DimensionKey; 2]>) -> Option<Tear> {
+    /// Returns a move conflict if this range differs visibly from the range with the intended endpoints.
+    fn tear(&self, axis: Axis, moved: &Move, ends: Option<[DimensionKey; 2]>) -> Option<TornRange> {
         let lines = self.sheet.dimension(axis);
         let current = AXES
             .into_iter()
@@ -371,25 +376,28 @@ impl StoredRange<'_> {
             None => None,
         };
         let (sheet, mover) = (self.sheet.id().clone(), moved.author.clone());
-        (meant != Some(current)).then_some(Tear { sheet, axis, mover, current, meant, formula })
+        (meant != Some(current)).then_some(TornRange { sheet, axis, mover, current, meant, formula })
     }
 }
 
-/// Adds a use of a torn range. All replicas list the same one: the first formula, if there is any.
-fn add(tears: &mut BTreeMap<String, Option<Tear>>, id: String, tear: Option<Tear>) {
-    let rank = |it: &Tear| (it.formula.is_none(), it.formula.clone(), AXES.map(|axis| it.current.span(axis)));
+/// Records a use of a range that has a move conflict. Every replica reports the same use: the first formula,
+/// if there is one.
+fn add(tears: &mut BTreeMap<String, Option<TornRange>>, id: String, tear: Option<TornRange>) {
+    let rank =
+        |it: &TornRange| (it.formula.is_none(), it.formula.clone(), AXES.map(|axis| it.current.span(axis)));
     let known = tears.entry(id).or_default();
     *known = known.take().into_iter().chain(tear).min_by_key(rank);
 }
 
-/// Splits a tear id into the client and range, and the move's order among that client's moves.
+/// Splits a move conflict id into two parts: the client and range, and the move's position in that client's
+/// sequence of moves.
 fn parse_id(id: &str) -> Option<([&str; 2], (usize, &str))> {
     let (client, rest) = id.split_once('-')?;
     rest.split_once('/').map(|(clock, range)| ([client, range], (clock.len(), clock)))
 }
 
-/// If a range missed several moves by one client, lists it only once, under the first move.
-fn hide_later_moves(tears: &mut BTreeMap<String, Option<Tear>>) {
+/// If a range conflicts with several moves by the same client, reports only the conflict with the first move.
+fn hide_later_moves(tears: &mut BTreeMap<String, Option<TornRange>>) {
     let mut sorted = Vec::from_iter(tears.iter_mut().filter_map(|(id, tear)| Some((parse_id(id)?, tear))));
     sorted.sort_by_key(|(id, _)| *id);
     let groups = sorted.chunk_by_mut(|(one, _), (other, _)| one.0 == other.0);
