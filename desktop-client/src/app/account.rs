@@ -93,6 +93,8 @@ impl App {
         };
         self.commit_input();
         self.hidden.clear();
+        self.former_titles.clear();
+        std::mem::take(&mut self.unsaved_bars).values().for_each(WidgetExt::unparent);
         self.close_page();
         self.window.sidebar.show(Vec::new(), None);
         let (api, to) = (session.api(), sender.input_sender().clone());

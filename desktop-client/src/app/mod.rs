@@ -9,7 +9,9 @@
 //! - [`pages`]: switching documents. [`welcome`]: the first launch.
 //! - [`user`]: the user's name and presence. [`trashed`]: the page for a document in the trash.
 //! - [`comments`]: connects the comments panel to the server and the page.
+//! - [`unsaved`]: warnings about rejected edits and comment drafts.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use adw::prelude::*;
@@ -44,6 +46,7 @@ mod resume;
 mod text_files;
 mod trashed;
 mod type_ahead;
+mod unsaved;
 mod user;
 mod welcome;
 mod window;
@@ -112,6 +115,10 @@ pub struct App {
     open: Option<OpenDocument>,
     /// The documents that the user has switched away from, most recent first.
     hidden: Vec<OpenDocument>,
+    /// The warnings about hidden documents whose edits cannot be saved.
+    unsaved_bars: BTreeMap<DocumentId, gtk::Box>,
+    /// The titles from earlier lists, for documents that are no longer listed.
+    former_titles: BTreeMap<DocumentId, String>,
     /// Replaces the window's content until there is a server to connect to.
     welcome: Option<WelcomePage>,
     memory: StartupCache,
@@ -184,6 +191,8 @@ pub enum AppMsg {
     About,
     /// The user is closing the window.
     Closing,
+    /// Closes the window without asking.
+    Quit,
 }
 
 impl Component for App {
@@ -222,6 +231,8 @@ impl Component for App {
             window,
             open: None,
             hidden: Vec::new(),
+            unsaved_bars: BTreeMap::new(),
+            former_titles: BTreeMap::new(),
             welcome: None,
             reachable: true,
             deleting: None,
@@ -300,7 +311,8 @@ impl Component for App {
             }
             AppMsg::Shortcuts => dialogs::shortcuts(root),
             AppMsg::About => dialogs::about(root),
-            AppMsg::Closing => {
+            AppMsg::Closing if self.window.comments.has_drafts() => unsaved::confirm_quit(root, &sender),
+            AppMsg::Closing | AppMsg::Quit => {
                 self.commit_input();
                 self.save_last_document();
                 resume::save_layout(root, &self.window.flap);
@@ -340,7 +352,8 @@ impl App {
 
     fn handle_session_events(&mut self, sender: &ComponentSender<App>) {
         let Some(session) = &self.session else { return };
-        let EventBatch { document, directory, found, created, has_new_copy, notices } = session.take();
+        let EventBatch { document, directory, found, created, has_new_copy, unsaved, notices } =
+            session.take();
         let has_new_rows = directory.is_some() || found.is_some();
         if let Some(news) = document {
             self.handle_document_events(news, sender);
@@ -348,6 +361,7 @@ impl App {
         // A hidden page may still hold edits that the session was too busy to accept.
         self.hidden.iter().for_each(|hidden| hidden.page.emit(PageInput::Retry));
         if let Some(answer) = &directory {
+            self.former_titles.extend(self.memory.list().iter().map(|it| (it.id.clone(), it.title.clone())));
             self.update_welcome(answer.as_ref().err(), sender);
         }
         let is_answered = directory.is_some();
@@ -391,6 +405,9 @@ impl App {
         }
         if self.is_creating && !notices.is_empty() {
             self.keep_page();
+        }
+        for (id, kind) in unsaved {
+            self.warn_unsaved(id, kind, sender);
         }
         for notice in notices {
             self.window.toast(&notice.words);
@@ -497,7 +514,8 @@ impl App {
     }
 
     fn title(&self, id: &DocumentId) -> String {
-        self.window.sidebar.entry(id).map_or_else(|| id.to_string(), |entry| entry.title)
+        let listed = self.window.sidebar.entry(id).map(|entry| entry.title);
+        listed.or_else(|| self.former_titles.get(id).cloned()).unwrap_or_else(|| id.to_string())
     }
 
     fn show_title(&self) {

@@ -75,6 +75,7 @@ impl App {
         self.window.enable("print", true);
         self.window.select(Some(&id));
         self.mark_opened(&id);
+        self.unsaved_bars.remove(&id).inspect(WidgetExt::unparent);
         self.open_comments(&open);
         self.window.other_roots.show(&open.other_roots);
         self.window.show_status(&open.status);

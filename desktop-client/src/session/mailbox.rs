@@ -42,6 +42,8 @@ pub struct EventBatch {
     pub created: Option<(DocumentId, DocumentKind)>,
     /// True if a document has become available offline.
     pub has_new_copy: bool,
+    /// Hidden documents whose edits cannot be saved, because they were deleted or access was revoked.
+    pub unsaved: Vec<(DocumentId, DocumentKind)>,
     /// Messages for the user.
     pub notices: Vec<UserNotice>,
 }

@@ -61,6 +61,37 @@ await serve({
     assert.equal(await gil.getByRole('option').count(), 0, 'guests cannot list members')
     await press(gil, 'Reply')
     await ana.getByText('Ask @ros').waitFor()
+
+    // A comment quotes the preview's selection, never that of the hidden editor.
+    await ana.locator('.cm-content').focus()
+    await ana.keyboard.press('Control+End')
+    await ana.keyboard.type('\n\nBring **tea** too')
+    await ana.keyboard.press('Control+a')
+    await press(ana, 'Preview')
+    await ana.keyboard.press('Control+Alt+m')
+    await ana.getByText('Select some text first.').first().waitFor()
+    await press(ana, 'Preview')
+    await ana.getByRole('article', { name: 'Preview' }).getByText('Bring').click({ clickCount: 3 })
+    await ana.keyboard.press('Control+Alt+m')
+    await ana.getByRole('button', { name: /^Go to Bring \W*tea\W* too$/ }).waitFor()
+    // Undo in a comment never reaches the document.
+    await ana.keyboard.type('abc')
+    for (let count = 0; count < 5; count++) await ana.keyboard.press('Control+z')
+    assert.equal(await ana.getByRole('textbox', { name: 'Your comment' }).inputValue(), '')
+    assert.equal(await text(ana), 'We meet on Sunday.\n\nBring **tea** too')
+
+    await ana.setViewportSize({ width: 1000, height: 720 })
+    assert((await ana.getByRole('toolbar').boundingBox()).height < 50, 'the toolbar fits on one row beside the comments')
+    await press(ana, 'Document options')
+    await ana.getByRole('menuitem', { name: 'Version history' }).click()
+    await ana.setViewportSize({ width: 360, height: 720 })
+    const [width, needed] = await ana.getByRole('dialog').getByRole('combobox').evaluate(select => {
+      const { offsetWidth } = select
+      select.style.flex = 'none'
+      return [offsetWidth, select.offsetWidth]
+    })
+    assert(width >= needed, 'the history view selector is not clipped on a phone')
+    await ana.setViewportSize({ width: 1280, height: 720 })
   },
 
   async commentOnCell () {

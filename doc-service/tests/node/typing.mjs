@@ -138,6 +138,34 @@ const requests = {
       for (const step of steps) await (Array.isArray(step) ? tool(step[0]) : keys(step))
       await reads(wanted)
     }
+    // The end of a line is after its hidden markup.
+    for (const ending of ['[link](https://example.com)', '***both***', '`code`']) {
+      for (const moveToEnd of [() => ana.locator('.cm-line').first().click(), () => keys('<Control+Home><End>')]) {
+        await keys('<Control+a>')
+        await ana.keyboard.insertText(`A ${ending}\n`)
+        await moveToEnd()
+        await keys('<Enter>b')
+        await reads(`A ${ending}\nb\n`)
+      }
+    }
+    // Switching panes keeps the place, and Ctrl+Z does nothing in the preview.
+    const list = `- first\n${'- item\n'.repeat(80)}- last`
+    const isOnScreen = words => until(`${words} is on screen`, () => ana.getByText(words).filter({ visible: true }).evaluate(line => {
+      const { top, bottom } = line.getBoundingClientRect()
+      return top > 0 && bottom < innerHeight
+    }))
+    await keys('<Control+a>')
+    await ana.keyboard.insertText(list)
+    await keys('<Control+End> one')
+    for (const pane of ['Preview', 'Edit', 'Preview']) {
+      await tool(pane)
+      await isOnScreen('last one')
+    }
+    await keys('<Control+z>')
+    assert.equal(await text(ana), `${list} one`)
+    await ana.getByRole('article').getByText('first').scrollIntoViewIfNeeded()
+    await tool('Edit')
+    await isOnScreen('first')
     await saved(ana)
   },
 

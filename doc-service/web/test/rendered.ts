@@ -14,7 +14,6 @@ class Element {
   attributes: Record<string, string> = {}
   addEventListener = () => {}
   removeAttribute = () => {}
-  normalize = () => {}
   scrollTop = 0
   setAttribute = (name: string, value: string) => Object.assign(this.attributes, { [name]: value })
   append = (...children: Element[]) => this.children.push(...children)
@@ -33,7 +32,7 @@ class Element {
 
 export function renderHtml(source: string): string {
   const document = { createElement: (tag: string) => new Element(tag), createTextNode: (text: string) => text }
-  Object.assign(globalThis, { document, HTMLElement: Element })
+  Object.assign(globalThis, { document, HTMLElement: Element, Text: class {} })
   const preview = new Preview()
   preview.show(source)
   return String(preview.element)

@@ -133,6 +133,8 @@ pub struct Driver {
     is_hidden: bool,
     /// False once the user can no longer return to the page.
     has_page: bool,
+    /// True if the user has been warned, since leaving the page, that its edits cannot be saved.
+    has_warned: bool,
     gone: bool,
     refused: Option<String>,
 }
@@ -186,6 +188,7 @@ impl Driver {
             // The local copy may not include the edits in the journal yet.
             copy_at: (copy.is_some() && !left.is_empty()).then_some(now),
             is_copy_final: false,
+            has_warned: false,
             gone: false,
             refused: None,
         }
@@ -298,6 +301,10 @@ impl Driver {
         let now = self.now_ms();
         for message in messages {
             match message {
+                // The user can still copy the unsaved edits, or restore the document.
+                RoomInboundMessage::Deleted if self.opening.id != 0 && !self.room.pending().is_empty() => {
+                    self.room.on_access_denied(tr("This document was deleted.").to_owned());
+                }
                 RoomInboundMessage::Deleted => self.on_deleted(),
                 RoomInboundMessage::Refused(ref why) => self.on_change_rejected(why),
                 // The document becomes available offline after its first download.
@@ -461,6 +468,11 @@ impl Driver {
         let (status, ready) = (self.room.status(self.now_ms()), self.room.is_ready());
         if self.opening.id == 0 {
             return;
+        }
+        if self.is_hidden && status.unsaved > 0 && !status.can_write() && !self.has_warned {
+            self.has_warned = true;
+            let document = (self.opening.document.clone(), self.opening.kind);
+            self.context.mailbox.post(|batch| batch.unsaved.push(document));
         }
         let other_roots = self.room.take_other_roots(self.now_ms());
         self.context.mailbox.post_document(self.opening.id, |news| {

@@ -41,6 +41,10 @@ impl Drafts {
         })
     }
 
+    pub(super) fn has_text(&self) -> bool {
+        self.composers.borrow().iter().any(|(_, it)| it.action().is_some())
+    }
+
     pub(super) fn focused(&self) -> Option<Rc<Composer>> {
         self.composers.borrow().iter().map(|(_, it)| it).find(|it| it.focused().is_some()).cloned()
     }

@@ -40,6 +40,10 @@ pub(super) struct ThreadListView {
     /// The layout at the time of the last automatic scroll. The user can scroll freely until the layout
     /// changes.
     scrolled_for: Cell<Option<Layout>>,
+    /// False until a commented line comes into view, so that the panel never opens blank.
+    follows_lines: Cell<bool>,
+    /// The line of the card being written in. The card stays there if its text is deleted.
+    writing_line: Cell<Option<i32>>,
     act: IntentHandler,
 }
 
@@ -102,6 +106,8 @@ impl ThreadListView {
             shown,
             refused,
             scrolled_for,
+            follows_lines: Cell::new(false),
+            writing_line: Cell::new(None),
             act,
         }
     }
@@ -149,15 +155,29 @@ impl ThreadListView {
         }
     }
 
+    /// Shows a plain list until a commented line comes into view.
+    pub(super) fn stop_aligning(&self) {
+        self.follows_lines.set(false);
+    }
+
     /// Aligns each card with the line it refers to in the `beside` page. The list remains scrollable, so
     /// cards pushed out of view can still be reached. If `is_writing` is true, the active card is kept on
     /// screen.
     pub(super) fn align(&self, beside: Option<&dyn CommentTarget>, active: Option<&str>, is_writing: bool) {
         let beside = beside.filter(|_| self.filters[0].is_active() && self.refused.borrow().is_empty());
         let (shown, page, gap) = (self.shown.borrow(), self.scroll.height(), self.cards.spacing());
+        let line_of = |card: &CardView| beside?.line_top(&card.id, self.scroll.upcast_ref());
+        if shown.iter().filter_map(line_of).any(|top| (0..page).contains(&top)) {
+            self.follows_lines.set(true);
+        }
+        let last_line = self.writing_line.take().filter(|_| beside.is_some());
         let slot = |card: &CardView| {
             let height = card.root.compute_bounds(&self.cards).map_or(0, |it| it.height() as i32) + gap;
-            let line = beside.and_then(|it| it.line_top(&card.id, self.scroll.upcast_ref()));
+            let mut line = line_of(card).filter(|_| self.follows_lines.get());
+            if is_writing && active == Some(&card.id) {
+                line = line.or(last_line);
+                self.writing_line.set(line);
+            }
             let line = line.map(|top| match (top - gap).clamp(-DISTANCE_MAX, DISTANCE_MAX) {
                 line if active != Some(&card.id) => line,
                 line if is_writing => line.max(0).min(page - height),
@@ -189,6 +209,7 @@ impl ThreadListView {
         let adjustment = self.scroll.vadjustment();
         if let Some(at) = active.filter(|at| slots[*at].line.is_none()) {
             let top = self.cards.allocation().y() + tops[at] - start;
+            adjustment.set_upper(adjustment.upper().max((top + slots[at].height).into()));
             adjustment.clamp_page(top.into(), (top + slots[at].height).into());
         } else if is_aligned {
             // The new height only takes effect in the next frame.

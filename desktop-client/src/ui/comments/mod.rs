@@ -301,6 +301,11 @@ impl Comments {
         self.calm.replace(Some(timer)).into_iter().for_each(glib::SourceId::remove);
     }
 
+    /// Returns true if the user has an unfinished comment in any document.
+    pub fn has_drafts(&self) -> bool {
+        self.drafts.has_text()
+    }
+
     /// Starts a comment on the selection.
     pub fn begin(self: &Rc<Self>) {
         self.handle_intent(Intent::Begin(false));
@@ -491,6 +496,8 @@ impl Comments {
             let writing = self.drafts.focused().is_some_and(|it| open.active.as_ref() == Some(&it.thread.id));
             let beside = (!self.flap.is_folded()).then_some(&*open.subject);
             self.list.align(beside, open.active.as_deref(), writing);
+        } else {
+            self.list.stop_aligning();
         }
     }
 }

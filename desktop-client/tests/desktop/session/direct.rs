@@ -84,3 +84,22 @@ fn service_snapshots_direct_edits_even_after_restart() {
     backend.service.start();
     wait_snapshot(&backend, "later", "two\n");
 }
+
+#[test]
+fn hidden_document_keeps_unsaved_edits_when_deleted() {
+    let mut backend = Backend::new();
+    let mut ana = SessionClient::text(&backend, "Ana", "notes");
+    let mut ben = connect(&backend, "Ben", "text", "notes");
+    ana.wait_saved();
+    backend.service.kill();
+    ana.insert(0, "draft");
+    ana.wait_label("5 unsaved changes");
+    ana.session.as_mut().unwrap().open("other".parse().unwrap(), ana.handle.kind, true).unwrap();
+    ben.session().request(DirectoryRequest::Delete(ben.handle.document.clone())).unwrap();
+    ben.wait_for("the deletion", |ben| ben.reported.closed.is_some());
+    backend.service.start();
+    ana.wait_for("the warning", |ana| ana.reported.unsaved == ["notes"]);
+    drop(ana);
+    backend.service.kill();
+    SessionClient::text(&backend, "Ana", "notes").wait_text("draft");
+}

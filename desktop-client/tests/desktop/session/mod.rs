@@ -38,6 +38,7 @@ struct ReportedState {
     peers: Vec<String>,
     titles: Vec<String>,
     notices: Vec<String>,
+    unsaved: Vec<String>,
     changes: Vec<WorkbookChange>,
     reopen_as: Option<DocumentKind>,
     closed: Option<String>,
@@ -147,6 +148,7 @@ impl SessionClient {
     fn receive(&mut self) {
         let (batch, reported) = (self.session().take(), &mut self.reported);
         reported.notices.extend(batch.notices.into_iter().map(|notice| notice.words));
+        reported.unsaved.extend(batch.unsaved.iter().map(|(id, _)| id.to_string()));
         if let Some((_, kind)) = batch.created {
             reported.reopen_as = Some(kind);
         }

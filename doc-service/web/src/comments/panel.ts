@@ -225,6 +225,7 @@ export class Comments {
     if (this.me.role === 'read') return
     this.filter = 'open'
     this.show(true)
+    review.subject?.show?.()
     const anchor = review.subject?.selected()
     if (anchor === undefined) this.check(words.selectFirst[this.info.kind])
     else if (this.check(isTooLong(quoteOf(anchor)) && words.tooLong(COMMENT_CHARS_MAX))) {

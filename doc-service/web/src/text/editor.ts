@@ -29,7 +29,7 @@ import { live, showsSource } from './live'
 import { markdown } from './markdown'
 import { repairing, sharedText } from './repair'
 import { TableMemory } from './repair/memory'
-import { undoByWords } from './undo'
+import { undoByWords, undoOnlyWithFocus } from './undo'
 
 /** Colors and weights are in `style/text.css`. */
 const highlighting = HighlightStyle.define([
@@ -94,6 +94,7 @@ export class Editor {
           EditorView.domEventHandlers({ beforeinput: insertText }),
           EditorState.phrases.of(messages.editor),
           EditorState.allowMultipleSelections.of(true),
+          undoOnlyWithFocus,
           undoByWords(this.undoManager),
           // Undo reverts only local edits. We draw remote carets ourselves because the library's carets
           // require inline styles.

@@ -68,7 +68,24 @@ class LivePreview {
   update({ state, startState, docChanged, viewportChanged, selectionSet }: ViewUpdate): void {
     this.isLate ||= selectionSet
     const isNew = syntaxTree(state) !== syntaxTree(startState) || state.facet(showsSource) !== startState.facet(showsSource)
-    if (docChanged || viewportChanged || isNew || (this.isLate && !this.isHeld)) this.draw()
+    const hasMoved = this.isLate && !this.isHeld
+    if (hasMoved && !docChanged) this.skipClosingMarkup()
+    if (docChanged || viewportChanged || isNew || hasMoved) this.draw()
+  }
+
+  /** Moves a caret that only appears to be at the end of its line past the hidden markup that follows it. */
+  private skipClosingMarkup(): void {
+    const { doc, selection } = this.view.state
+    const { head, empty } = selection.main
+    const line = doc.lineAt(head)
+    const isBeforeWidget = head === line.from || doc.sliceString(head, head + 2) === '!['
+    if (!empty || selection.ranges.length > 1 || head === line.to || isBeforeWidget) return
+    let end = head
+    for (const span = this.decorations.iter(head); span.value !== null && span.from <= end; span.next())
+      if (span.value === hidden) end = Math.max(end, span.to)
+    if (end !== line.to) return
+    // The view cannot be changed during an update.
+    queueMicrotask(() => this.view.state.selection.eq(selection) && this.view.dispatch({ selection: { anchor: end } }))
   }
 
   hold(): void {

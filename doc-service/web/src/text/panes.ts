@@ -49,6 +49,8 @@ export class Panes {
   private isSource = getStored(SOURCE) !== null
   private readonly closed = new AbortController()
   private isPrinting = false
+  /** The preview's scroll position when the user switched to it. */
+  private previewStart = 0
   private mode: Mode = 'edit'
   private form: TextFormat = 'plain'
 
@@ -102,7 +104,7 @@ export class Panes {
     this.modes = new Map(
       MODES.map(mode => [
         mode,
-        h('button', { type: 'button', class: 'mode', onclick: () => this.show(mode, true) }, messages.modes[mode]),
+        h('button', { type: 'button', class: 'mode', onclick: () => this.switchTo(mode, true) }, messages.modes[mode]),
       ]),
     )
     this.modeGroup = h('div', { class: 'modes', role: 'group', 'aria-label': messages.view }, ...this.modes.values())
@@ -128,7 +130,7 @@ export class Panes {
 
   /** Shows the editor, where text can be selected for a comment. */
   showEditor(): void {
-    if (this.mode === 'preview') this.show('edit', false)
+    if (this.mode === 'preview') this.switchTo('edit', false)
   }
 
   /** Refreshes the preview if it is visible. */
@@ -171,6 +173,43 @@ export class Panes {
     this.closed.abort()
     this.tools.remove()
     this.element.remove()
+  }
+
+  /** Shows a pane at the place that the other one was showing. */
+  private switchTo(mode: Mode, isChosen: boolean): void {
+    const restore = mode === this.element.dataset.mode ? undefined : mode === 'edit' ? this.leavePreview() : this.leaveEditor()
+    this.show(mode, isChosen)
+    restore?.()
+  }
+
+  /** Returns a function that scrolls the preview to the caret if it is visible, or else to the top line. */
+  private leaveEditor(): () => void {
+    const { view } = this.editor
+    const { head } = view.state.selection.main
+    const { top, bottom } = view.scrollDOM.getBoundingClientRect()
+    const caret = view.coordsAtPos(head)
+    const [position, margin] =
+      caret !== null && caret.top >= top && caret.top < bottom && view.scrollDOM.scrollTop > 0
+        ? [head, caret.top - top]
+        : [view.lineBlockAtHeight(top - view.documentTop).from, 0]
+    return () => {
+      this.preview.reveal(position, margin)
+      this.previewStart = this.preview.element.scrollTop
+    }
+  }
+
+  /**
+   * Returns a function that gives the editor the preview's selection and scroll position. The editor's own
+   * selection was hidden, so a comment must not quote it.
+   */
+  private leavePreview(): () => void {
+    const { view } = this.editor
+    const { doc, selection } = view.state
+    const selected = this.preview.selected(doc.toString())
+    const position = selected?.anchor ?? Math.min(this.preview.topPosition(), doc.length)
+    const hasMoved = selected !== undefined || this.preview.element.scrollTop !== this.previewStart
+    const effects = hasMoved ? EditorView.scrollIntoView(position, { y: selected ? 'center' : 'start', yMargin: 28 }) : []
+    return () => view.dispatch({ selection: selected ?? { anchor: selection.main.head }, effects })
   }
 
   private show(mode: Mode, isChosen: boolean): void {

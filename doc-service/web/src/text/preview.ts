@@ -62,6 +62,9 @@ const ATOMS = new Set(['Image', 'Math', 'FootnoteReference'])
 /** Highlights text or an element that starts at a source position. */
 type Highlighter = (content: Node | string, from: number) => Node
 
+/** Where each text node that was copied from the source starts, relative to its block. */
+const sourceOffsets = new WeakMap<Text, number>()
+
 /** A preview that reuses unchanged blocks. */
 export class Preview {
   readonly element = h('article', {
@@ -73,6 +76,7 @@ export class Preview {
   })
 
   private blocks = new Map<string, HTMLElement[]>()
+  private source = ''
 
   /** `tick` toggles the task at a source position. Without it, tasks are read-only. */
   constructor(
@@ -83,6 +87,7 @@ export class Preview {
 
   /** Shows this text. */
   show(source: string): void {
+    this.source = source
     const tree = proseParser.parse(source)
     const render = new Renderer(source, linksIn(tree, source), this.toggleTask !== undefined, this.figures, this.highlighter)
     const restoreScroll = this.anchor()
@@ -126,11 +131,49 @@ export class Preview {
     }
   }
 
-  /** Scrolls to the block at this position in the source. */
-  reveal(position: number): void {
-    const blocks = [...this.element.children] as HTMLElement[]
-    const block = blocks.findLast(block => Number(block.dataset.from) <= position)
-    this.element.scrollTop = block === undefined || block === blocks[0] ? 0 : block.offsetTop - this.element.offsetTop - 16
+  /** Scrolls a source position to `margin` pixels below the top. Positions inside a block are estimated. */
+  reveal(position: number, margin = 16): void {
+    const found = this.layout().findLast(({ from }) => from <= position)
+    if (found === undefined || position === 0) return this.element.scrollTo(0, 0)
+    const { from, length, top, height } = found
+    this.element.scrollBy(0, top + height * Math.min(1, (position - from) / length) - margin)
+  }
+
+  /** Estimates the first visible source position. */
+  topPosition(): number {
+    const found = this.layout().findLast(({ top, height }) => top <= 0 && height > 0)
+    return found === undefined ? 0 : found.from + Math.round(found.length * Math.min(1, -found.top / found.height))
+  }
+
+  /** Returns each block's source range and its position in the pane, in document order. */
+  private layout(): Array<{ from: number; length: number; top: number; height: number }> {
+    const origin = this.element.getBoundingClientRect().top
+    const measure = (block: HTMLElement, length: number) => {
+      const { top, height } = block.getBoundingClientRect()
+      return { from: Number(block.dataset.from), length, top: top - origin, height }
+    }
+    return [...this.blocks]
+      .flatMap(([text, copies]) => copies.map(it => measure(it, text.length)))
+      .sort((a, b) => a.from - b.from)
+  }
+
+  /** Returns the range of `source` that is selected in the preview, unless the preview is out of date. */
+  selected(source: string): { anchor: number; head: number } | undefined {
+    const selection = getSelection()
+    if (!selection?.rangeCount || selection.isCollapsed || source !== this.source) return undefined
+    const range = selection.getRangeAt(0)
+    const texts = document.createTreeWalker(this.element, NodeFilter.SHOW_TEXT)
+    let found: { anchor: number; head: number } | undefined
+    while (texts.nextNode()) {
+      const text = texts.currentNode as Text
+      const offset = sourceOffsets.get(text)
+      if (offset === undefined || !range.intersectsNode(text)) continue
+      const from = Number(text.parentElement!.closest<HTMLElement>('[data-from]')!.dataset.from) + offset
+      const start = text === range.startContainer ? range.startOffset : 0
+      const end = text === range.endContainer ? range.endOffset : text.length
+      if (text.data.slice(start, end).trim() !== '') found = { anchor: found?.anchor ?? from + start, head: from + end }
+    }
+    return found
   }
 
   private onTaskToggle(box: HTMLInputElement): void {
@@ -176,6 +219,7 @@ class Renderer {
   /** Table of contents placeholders, filled once all headings are known. */
   readonly contents: HTMLElement[] = []
   private isInLink = false
+  private blockStart = 0
 
   constructor(
     private readonly source: string,
@@ -187,6 +231,7 @@ class Renderer {
 
   /** Returns a block's element, or `null` if it is hidden. */
   block(node: SyntaxNode): HTMLElement | null {
+    this.blockStart = node.from
     const made = this.node(node)
     return made instanceof HTMLElement ? made : null
   }
@@ -253,7 +298,7 @@ class Renderer {
     const holdsBlocks = /List|Blockquote|Footnote/.test(node.name)
     const append = (start: number, end: number): void => {
       for (const part of holdsBlocks ? [] : this.source.slice(start, end).split(/(\n)/)) {
-        element.append(part === '\n' ? h('br') : this.highlight(part, start))
+        if (part !== '') element.append(part === '\n' ? h('br') : this.highlight(part, start))
         start += part.length
       }
     }
@@ -266,7 +311,6 @@ class Renderer {
       at = child.to
     }
     append(at, to)
-    element.normalize()
     return element
   }
 
@@ -346,8 +390,12 @@ class Renderer {
     return h('a', { href: address, class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)
   }
 
-  private readonly highlight = (content: Node | string, from: number): Node | string =>
-    this.highlighter?.(content, from) ?? content
+  private highlight(content: Node | string, from: number): Node {
+    if (this.highlighter !== undefined) return this.highlighter(content, from)
+    const node = typeof content === 'string' ? document.createTextNode(content) : content
+    if (node instanceof Text && this.source.startsWith(node.data, from)) sourceOffsets.set(node, from - this.blockStart)
+    return node
+  }
 
   private readonly text = (node: SyntaxNode): string => this.source.slice(node.from, node.to)
 }

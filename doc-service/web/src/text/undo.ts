@@ -1,8 +1,16 @@
-// Undo grouping for text, as in the desktop app.
+// Undo for text, as in the desktop app.
 
 import type { Extension } from '@codemirror/state'
-import { ViewPlugin } from '@codemirror/view'
+import { EditorView, ViewPlugin } from '@codemirror/view'
 import type * as Y from 'yjs'
+
+/**
+ * The browser has one undo history for the whole page, so it sends Undo and Redo to the editor even if the
+ * focus is elsewhere. Must be registered before the extension that handles them.
+ */
+export const undoOnlyWithFocus: Extension = EditorView.domEventHandlers({
+  beforeinput: ({ inputType }, view) => inputType.startsWith('history') && !view.hasFocus,
+})
 
 /**
  * Groups a typed word and its trailing spaces into one undo step, regardless of typing speed. Other edits are

@@ -21,7 +21,7 @@ impl Driver {
     }
 
     pub(super) fn show(&mut self) {
-        (self.is_hidden, self.is_copy_final) = (false, false);
+        (self.is_hidden, self.is_copy_final, self.has_warned) = (false, false, false);
         self.room.presence.set_away(false);
         self.attempt_at = Instant::now();
         // New edits may depend on updates that arrived after the local copy was written.

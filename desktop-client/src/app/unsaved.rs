@@ -1,0 +1,48 @@
+//! Warnings about work that the user could otherwise lose without noticing.
+
+use adw::prelude::*;
+use relm4::prelude::*;
+use relm4::{adw, gtk};
+use rustidocs_document::DocumentKind;
+use shared::names::DocumentId;
+
+use super::prompts::run_after_prompt;
+use super::{App, AppMsg};
+use crate::i18n::tr;
+use crate::ui::accessible::icon_button;
+use crate::ui::dialogs::{confirm, truncate_title};
+
+impl App {
+    /// Shows a bar that leads to a hidden document whose edits cannot be saved.
+    pub(super) fn warn_unsaved(&mut self, id: DocumentId, kind: DocumentKind, sender: &ComponentSender<App>) {
+        let bar = gtk::Box::builder().spacing(6).css_classes(["name-prompt"]).build();
+        let title = truncate_title(&self.title(&id));
+        let label = gtk::Label::builder()
+            .label(tr!("Your changes to “{title}” couldn’t be saved.", title))
+            .css_classes(["error"])
+            .wrap_mode(gtk::pango::WrapMode::WordChar);
+        bar.append(&label.wrap(true).xalign(0.0).hexpand(true).build());
+        let open = gtk::Button::builder().label(tr("Open")).focus_on_click(false).build();
+        let (to, document) = (sender.input_sender().clone(), id.clone());
+        open.connect_clicked(move |_| to.emit(AppMsg::Open(document.clone(), kind)));
+        bar.append(&open);
+        let dismiss = icon_button("window-close-symbolic", tr("Close"));
+        dismiss.add_css_class("flat");
+        dismiss.connect_clicked(|dismiss| _ = dismiss.parent().inspect(|bar| bar.set_visible(false)));
+        bar.append(&dismiss);
+        let above = &self.window.name_prompt;
+        above.parent().inspect(|content| bar.insert_after(content, Some(above)));
+        self.unsaved_bars.insert(id, bar).inspect(WidgetExt::unparent);
+    }
+}
+
+/// Asks before quitting with comment drafts.
+pub(super) fn confirm_quit(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
+    let body = tr("Comments that you haven’t finished writing will be lost if you quit now.");
+    let answer = confirm(root, [tr("Discard comment drafts?"), body, tr("Discard")]);
+    let to = sender.input_sender().clone();
+    run_after_prompt(answer, sender, async move |()| {
+        to.emit(AppMsg::Quit);
+        Ok(())
+    });
+}
