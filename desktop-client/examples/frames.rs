@@ -1,4 +1,4 @@
-//! Benchmarks the desktop app: frame times when scrolling a large sheet, or opening a long document. Prints
+//! Benchmarks the desktop app: frame times when scrolling a large sheet, or opening a large document. Prints
 //! one JSON object.
 //!
 //! ```text

@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn https_link_trusts_specified_ca() {
+    fn https_link_uses_custom_ca() {
         let authority = |line: &str| match parse_line(line) {
             Ok(options) => match options.server {
                 ServerAddress::Service { encryption, token: Some(_), .. } => {

@@ -137,7 +137,7 @@ impl Service {
         }
     }
 
-    /// Acquires a permit for long blocking work.
+    /// Acquires a permit for slow blocking work.
     ///
     /// # Errors
     ///

@@ -15,7 +15,7 @@ pub(crate) const ITEM_HEADER_BYTES: usize = 6;
 /// Maximum payload size in bytes. A record accepts another item while below its target size.
 const PAYLOAD_BYTES_MAX: usize = RECORD_BYTES_TARGET + ITEM_BYTES_MAX;
 
-/// Reserved slot number for the table of cut offsets.
+/// Reserved slot number for the table of cutoffs.
 pub(crate) const CUTS_SLOT: u16 = u16::MAX;
 
 /// Reserved slot number for dependencies.

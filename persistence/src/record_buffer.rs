@@ -16,7 +16,7 @@ pub(crate) struct RecordBuffer {
     closed: bool,
 }
 
-/// The encoded item is too long for its length field, or the encoder removed existing bytes.
+/// The encoded item is too large for its length field, or the encoder removed existing bytes.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct InvalidRecordItem;
 

@@ -77,7 +77,7 @@ pub const BUS_QUEUE_BYTES_MAX: usize = 2 * BUS_PACKET_BYTES_MAX;
 pub const INTEREST_CHANGES_MAX: usize = 256;
 
 /// Maximum time a SUBSCRIBE confirmation waits for all peers to acknowledge it, in milliseconds. A peer that
-/// has not replied by then gets the full set again over another link.
+/// has not replied by then receives the full set again over another link.
 pub const INTEREST_HEARD_MS_MAX: u64 = 500;
 
 /// How long peers keep forwarding messages after the last subscriber leaves, in milliseconds. A client that
@@ -236,7 +236,7 @@ pub const STATELESS_BURST_MAX: u32 = 100;
 pub const ROOM_CLIENTS_MAX: usize = 2_000;
 
 /// Maximum number of WebSockets per user across the document service. Everyone sharing a link or token counts
-/// as one user. The last connection to a document counts until the document is closed.
+/// as one user. The last connection to a document is counted until the document is closed.
 pub const PERSON_CONNECTIONS_MAX: usize = 1_000;
 
 /// Maximum number of spreadsheets that one user can have open in the web app.
@@ -324,17 +324,17 @@ pub const MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// service reads it in chunks.
 pub const LONG_MESSAGE_BYTES_MAX: usize = 65 * 1024 * 1024;
 
-/// Size at which a message counts as long, in bytes. The service reads at most [`LONG_MESSAGES_MAX`] long
+/// Size at which a message counts as large, in bytes. The service reads at most [`LONG_MESSAGES_MAX`] large
 /// messages concurrently and queues the rest.
 pub const LONG_MESSAGE_BYTES_MIN: usize = 1024 * 1024;
 
-/// Maximum number of long messages read concurrently across all WebSocket clients.
+/// Maximum number of large messages read concurrently across all WebSocket clients.
 pub const LONG_MESSAGES_MAX: usize = 8;
 
-/// Maximum number of concurrent long messages per user.
+/// Maximum number of concurrent large messages per user.
 pub const PERSON_LONG_MESSAGES_MAX: usize = 2;
 
-/// Minimum transfer rate of a long message while other clients may be waiting for its permit, in bytes per
+/// Minimum transfer rate of a large message while other clients may be waiting for its permit, in bytes per
 /// second. Equal to 1 Mbit/s.
 pub const LONG_MESSAGE_BYTES_PER_SECOND_MIN: usize = 125_000;
 

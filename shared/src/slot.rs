@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn partitions_and_ranges_hold_adjacent_slots() {
+    fn slots_map_to_partitions_and_ranges() {
         let slot = Slot::new(16_383).unwrap();
         assert_eq!((slot.partition(), slot.range()), (255, 15));
         assert_eq!(Slot::new(16_384), None);

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn wire_format_puts_slot_n_in_byte_n_div_8() {
+    fn encodes_slots_as_bitmap() {
         let set = set(&[9, 16_383]);
         let wire = set.to_wire();
         assert_eq!((wire[1], wire[2_047]), (0b10, 0x80));

@@ -101,7 +101,7 @@ fn split_concats(proto: &mut Proto) -> Result<()> {
     proto.protos.iter_mut().try_for_each(|inner| split_concats(ProtoRef::make_mut(inner)))?;
     let mut is_data = false;
     for at in 0..proto.code.len() {
-        // In a long table constructor, the word after SETLIST is an operand rather than an instruction.
+        // In a large table constructor, the word after SETLIST is an operand rather than an instruction.
         if std::mem::take(&mut is_data) {
             continue;
         }

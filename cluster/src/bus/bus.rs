@@ -130,7 +130,7 @@ struct EngineState {
     unsaved: Option<SaveFailure>,
     /// When to next remove entries with no subscribers from the pub/sub interest set.
     next_sweep: MonotonicTime,
-    /// Deduplicated effects, queued until the node is attached. Peer messages can arrive while a long log is
+    /// Deduplicated effects, queued until the node is attached. Peer messages can arrive while a large log is
     /// still being opened.
     waiting: Vec<Effect>,
 }
@@ -363,7 +363,7 @@ impl Bus {
     /// Sends a published message to every node that may have subscribers for it.
     ///
     /// # Errors
-    /// The message is too long for a packet.
+    /// The message is too large for a packet.
     pub fn publish(&self, channel: &[u8], payload: &[u8]) -> Result<(), MessageTooLong> {
         self.messages.publish(self.my_id(), channel, payload, &self.counters)
     }

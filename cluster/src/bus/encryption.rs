@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn handshakes_over_limit_are_queued() {
+    async fn excess_handshakes_are_queued() {
         let encryption = with_certificate(&TestDir::new("handshakes"));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (mut strangers, mut accepts) = (Vec::new(), Vec::new());
@@ -139,7 +139,7 @@ mod tests {
                 if encryption.incoming.available_permits() == 0 { Poll::Ready(()) } else { Poll::Pending }
             });
             time::timeout(LONG, all_turns_are_taken).await.unwrap();
-            // The queued handshake gets the released permit.
+            // The queued handshake acquires the released permit.
             drop(accepts.remove(0));
         }
     }

@@ -213,7 +213,7 @@ pub enum PacketError {
     /// This kind is not allowed on this link type.
     #[error("packet type {0:?} is not allowed on this link")]
     Link(PacketKind),
-    /// The packet is too long for this link type, or below the minimum length.
+    /// The packet is too large for this link type, or below the minimum length.
     #[error("invalid packet length: {0} bytes")]
     Length(u32),
     /// The packet was corrupted in transit.
@@ -222,7 +222,7 @@ pub enum PacketError {
     /// The body is too short.
     #[error("packet body is too short")]
     Short,
-    /// The body is too long.
+    /// The body is too large.
     #[error("packet body is too long")]
     Long,
     /// A field has an invalid value.

@@ -242,7 +242,7 @@ fn rejects_malicious_headers_without_waiting_for_body() {
     assert_eq!(with(6, &[0, 77]), PacketError::Kind(77));
     assert_eq!(with(8, &[0xFF; 4]), PacketError::Length(u32::MAX));
     assert_eq!(with(8, &[0, 0, 0, 3]), PacketError::Length(3));
-    // Only published messages can be this long, and they are never sent over gossip links.
+    // Only published messages can be this large, and they are never sent over gossip links.
     let told = GOSSIP_PACKET_BYTES_MAX as u32 + 1;
     assert_eq!(with(8, &told.to_be_bytes()), PacketError::Length(told));
 }

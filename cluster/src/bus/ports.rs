@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn announced_ports_override_real_ports_as_in_redis_conf() {
+    fn announced_ports_override_listening_ports() {
         let announced = ("cluster-announce-port", "6379");
         let announced_tls = ("cluster-announce-tls-port", "6380");
         let (tls, bus) = (("tls-cluster", "yes"), ("cluster-announce-bus-port", "6381"));

@@ -326,7 +326,7 @@ impl Config {
             return Err((first, reason));
         }
         if yes("cluster-enabled") && port(first) == 0 && !text("unixsocket").is_empty() {
-            return Err(("port", "a cluster node needs a port in addition to its unixsocket".into()));
+            return Err(("port", "cluster mode requires a TCP port, even if unixsocket is set".into()));
         }
         if text("appenddirname").is_empty() || text("appenddirname").contains('/') {
             return Err(("appenddirname", "appenddirname can't be a path, just a dirname".into()));

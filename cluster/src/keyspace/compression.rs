@@ -1,4 +1,4 @@
-//! In-memory compression of long strings (`compression-threshold`).
+//! In-memory compression of large strings (`compression-threshold`).
 //!
 //! A compressed value is a four-byte little-endian length followed by one LZ4 block. Replies, the log and
 //! replicas always get the uncompressed bytes, so each node can have its own setting.

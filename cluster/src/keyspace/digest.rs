@@ -160,7 +160,7 @@ mod tests {
     type Text = Vec<u8>;
 
     #[test]
-    fn value_digest_covers_presence_of_expiry_but_not_its_time() {
+    fn value_digest_includes_expiry_flag_but_not_timestamp() {
         let of =
             |key: &[u8], value: &[u8], deadline| value_digest(&KeyEntry::string(key, value, deadline, 0));
         assert_eq!(of(b"key", b"value", 1_000), of(b"other", b"value", 1_007));

@@ -5,7 +5,7 @@
 //! - [`partition`]: the data behind one lock; [`locks`]: the locks held by a command.
 //! - [`slot_table`]: the keys of one slot; [`cache_line_table`]: a hash table made of cache lines.
 //! - [`entry`]: a key and its value; [`dump`]: serialization; [`digest`]: entry digests; [`clock`]: access
-//!   clocks; `compression`: compression of long strings.
+//!   clocks; `compression`: compression of large strings.
 //! - [`database`]: numbered databases as key prefixes; [`database_sizes`]: their key counts;
 //!   `database_ops`: database-wide operations.
 //! - [`globals`]: values not associated with any slot.

@@ -155,7 +155,7 @@ impl Model {
 }
 
 #[test]
-fn new_machine_takes_its_share_while_slots_stay_replicated() {
+fn adding_a_machine_keeps_slots_replicated() {
     for seed in 0..4 {
         let mut model = Model::bootstrap(seed);
         for share in [0, SLOTS * 2 / 3, SLOTS / 4, SLOTS / 5] {

@@ -6,7 +6,7 @@
 //! a cost of 10% of the CPU time per request.
 //!
 //! A worker backs off when polling finds no requests, because with a single client the next request arrives
-//! after polling has ended. This cut CPU time per GET at pipeline depth 1 from 38.5 to 18.5 µs with one
+//! after polling has ended. This reduced CPU time per GET at pipeline depth 1 from 38.5 to 18.5 µs with one
 //! client, and from 8.3 to 7.3 µs with 50 clients (medians of five interleaved rounds on a loaded machine).
 
 use std::cell::{Cell, RefCell};

@@ -5,7 +5,7 @@
 //! request rejected because its slot is migrating or its owner has failed is retried against the latest known
 //! owner until the timeout ([`request_timeout`]). Only requests that definitely did not execute are retried.
 //! Requests for the same slot are never reordered (see [`forwarded_session`]). If a connection drops after a
-//! write was sent, the client gets an unknown-outcome error.
+//! write was sent, the client receives an unknown-outcome error.
 //!
 //! # Layout
 //!

@@ -139,7 +139,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn slot_counts_differ_by_at_most_one_with_minimal_moves(
+        fn balances_slots_with_minimal_moves(
             seed: u64,
             drained in proptest::collection::vec(0_u8..6, 0..3),
         ) {

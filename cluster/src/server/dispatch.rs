@@ -260,11 +260,11 @@ impl<'b> RequestBatch<'b> {
             // CLIENT CACHING is also valid for only one command or one transaction.
             tracking.caching &= session.transaction.is_some() || args.is(0, "client");
         }
-        // Use the current state, so CLIENT REPLY ON gets a reply regardless of the previous mode.
+        // Use the current state, so CLIENT REPLY ON receives a reply regardless of the previous mode.
         if session.replies != ReplyMode::On && !reply.is_push() {
             reply.discard();
         }
-        // A blocked request gets its reply once it unblocks.
+        // A blocked request receives its reply once it unblocks.
         if matches!(ran, RequestOutcome::Done | RequestOutcome::Close) {
             session.finish_request();
         } else if matches!(ran, RequestOutcome::Blocked(_))
@@ -409,7 +409,7 @@ impl<'b> RequestBatch<'b> {
         args: &Args<'_>,
         session: &Session,
     ) -> Result<Option<Instant>, CommandError> {
-        // An unauthenticated client gets NOAUTH immediately.
+        // An unauthenticated client receives NOAUTH immediately.
         match self.is_held_back.then(|| table::find(args.at(0))).flatten() {
             Some(found) if session.authenticated => {
                 slow::blocked_until(self.node, &self.config, (found.spec, args))

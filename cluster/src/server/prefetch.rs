@@ -19,7 +19,7 @@ use crate::keyspace::Keyspace;
 /// cache when the request runs.
 const GROUP: usize = 16;
 
-/// Longer requests are not prefetched, since parsing them costs more than the stall.
+/// Larger requests are not prefetched, since parsing them costs more than the stall.
 const BOUNDS: RequestLimits =
     RequestLimits { args_max: 8, bulk_bytes_max: 16 * 1024, unauthenticated: false };
 

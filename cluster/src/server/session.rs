@@ -87,7 +87,7 @@ pub struct Session {
     pub tracking: Option<Tracking>,
 }
 
-/// CLIENT REPLY state: whether the current request gets a reply.
+/// CLIENT REPLY state: whether the current request receives a reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReplyMode {
     /// Send the reply.

@@ -1,7 +1,7 @@
 //! Command timing, for INFO commandstats, the latency histograms, the latency monitor and the command logs.
 //!
 //! Two clock reads would add 10% to the cost of a short command, so consecutive calls to an inherently fast
-//! command (FAST and QUICK flags) are timed as a group. Long requests and unpipelined requests can still be
+//! command (FAST and QUICK flags) are timed as a group. Large requests and unpipelined requests can still be
 //! slow, so they are timed individually. All requests are timed individually if the slow log threshold is
 //! under a millisecond. Grouping therefore only affects short requests in the middle of a pipeline that
 //! repeats one command. These requests are counted but never appear in the slow log, and histograms record
@@ -19,7 +19,7 @@ use crate::node::Node;
 use crate::node::clients::ClientInfo;
 use crate::node::stats::Stats;
 
-/// Size in bytes at which a request counts as long: copying it takes longer than reading the clock.
+/// Size in bytes at which a request is considered large: copying it takes longer than reading the clock.
 const LONG_BYTES: u64 = 4 * 1024;
 
 /// If `slowlog-log-slower-than` is below this many microseconds, every command is timed individually.

@@ -104,7 +104,7 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let on_disk = || store.wait_durable_blocking(store.generation()).map_err(error_for(&folder));
     let forget = || Import::new(node).begin(&Snapshot::default()).map_err(error_for(&folder));
     if was_interrupted {
-        // Remove the marker only after the partial import is gone.
+        // Remove the marker only after the partial import has been deleted.
         forget().and_then(|()| on_disk())?;
         durably(fs::remove_file(&importing))?;
     }

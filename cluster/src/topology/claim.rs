@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn unowned_importing_slot_accepts_third_party_claim() {
+    fn third_node_can_claim_unowned_slot_during_import() {
         let (mut topology, slot) = (three_nodes(), Slot::new(9).unwrap());
         topology.moves.importing.insert(slot, id(2));
         assert!(topology.owner(slot).is_none());
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn ignores_claims_from_unknown_nodes_and_about_self() {
+    fn ignores_claims_from_self_and_unknown_nodes() {
         let mut topology = three_nodes();
         assert_eq!(topology.claim(id(8), Epoch(9), &slots(&[1])), ClaimOutcome::default());
         assert_eq!(topology.claim(id(1), Epoch(9), &slots(&[1])), ClaimOutcome::default());

@@ -2,7 +2,7 @@
 //! for them.
 //!
 //! The source shard stops serving and claiming the slots before offering them. From then on, only the target
-//! shard can determine who owns the slots. The target records its acceptance before serving them. Each record
+//! shard can determine who owns the slots. The target records its decision before serving them. Each record
 //! is persisted on every node eligible for failover before the next step, so a new primary in either shard
 //! can tell how far the transfer progressed.
 

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 
 use super::{Address, MonotonicTime, Topology};
 
-/// The node that serves a slot, and the reply a client gets.
+/// The node that serves a slot, and the reply a client receives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ownership {
     /// This node.

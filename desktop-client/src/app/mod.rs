@@ -502,7 +502,7 @@ impl App {
     }
 
     fn request(&mut self, request: DirectoryRequest) {
-        // The page closes when the session reports that the document is gone.
+        // The page closes when the session reports that the document no longer exists.
         if let DirectoryRequest::Delete(id) = &request {
             self.deleting = Some(id.clone());
         }

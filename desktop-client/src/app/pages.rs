@@ -232,7 +232,7 @@ impl Page {
     }
 
     /// Commits text that is still being typed. This is a direct call, because a message would go unread once
-    /// the page is gone.
+    /// the page has closed.
     pub(super) fn commit_input(&self) {
         match self {
             // In a text document, every keystroke is committed immediately.

@@ -68,7 +68,7 @@ pub const HOLD_REPEAT: Duration = Duration::from_secs(10);
 /// Interval between pings to a cluster node.
 pub const PING_WAIT: Duration = Duration::from_secs(2);
 
-/// How long a connection must last to count as stable, meaning the server accepts our messages.
+/// Uptime after which a connection is considered stable, meaning the server accepts our messages.
 pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
 
 /// Delay before reconnecting to a server that rejects our edits. Someone may free up space in the meantime.

@@ -86,7 +86,7 @@ mod tests {
     use crate::session::testing::handle;
 
     #[test]
-    fn edits_to_closed_session_are_not_treated_as_delivered() {
+    fn closed_session_does_not_report_edits_as_delivered() {
         let (handle, mut sent) = handle(DocumentKind::Text, 1);
         let outgoing = OutgoingEdits::new(handle);
         outgoing.push(Bytes::from_static(b"heard"));

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn peers_see_each_others_presence_and_carets() {
+    fn peers_share_presence_and_carets() {
         let (mut ana, mut ben) = (ana(), RoomPresence::new(2, &Collaborator::new("Ben", Some("#112233"))));
         ana.receive(&ben.message(0).unwrap(), 0);
         let peers = ana.take_peers().unwrap();

@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn ca_file_requires_tls_and_address_takes_precedence() {
+    fn ca_file_requires_tls_and_can_be_overridden_by_url() {
         let with = |text: &str| text.parse::<ServerAddress>().unwrap().with_ca_file(Path::new("/our ca.pem"));
         let named = |server: Result<ServerAddress, ServerAddressError>| match server.unwrap() {
             ServerAddress::Service { encryption, .. } => encryption.unwrap().authorities.unwrap(),

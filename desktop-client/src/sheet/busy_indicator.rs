@@ -1,4 +1,4 @@
-//! A busy indicator over the grid while a document loads or a long job runs. Without it, a sheet that has not
+//! A busy indicator over the grid while a document loads or a slow job runs. Without it, a sheet that has not
 //! loaded yet would look empty.
 
 use std::cell::Cell;

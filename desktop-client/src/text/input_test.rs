@@ -69,7 +69,7 @@ impl Fixture {
 }
 
 #[test]
-fn markup_from_conflicting_commands_is_repaired_for_all_users() {
+fn conflicting_markup_is_repaired_for_everyone() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "- Title");
@@ -117,7 +117,7 @@ fn line_endings_are_normalized() {
 }
 
 #[test]
-fn each_unsupported_character_is_replaced_with_one_placeholder() {
+fn unsupported_characters_become_placeholders() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.remote_splice(0, 0, "a\0b\u{FFFC}c");

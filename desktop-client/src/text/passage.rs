@@ -1,7 +1,7 @@
 //! The part of a document that is parsed for display.
 //!
 //! Whether a line is inside a code block depends on everything before it. Parsing from the top on each
-//! keystroke would make typing at the end of a long document slow, so a safe restart point is cached.
+//! keystroke would make typing at the end of a large document slow, so a safe restart point is cached.
 
 use std::cell::Cell;
 use std::ops::Range;

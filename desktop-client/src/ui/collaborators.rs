@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_joined_into_sentence() {
+    fn formats_list_of_names() {
         let people = ["Ana", "Ben", "Carla"].map(|name| Collaborator::new(name, None));
         let people: Vec<&Collaborator> = people.iter().collect();
         assert_eq!(presence_summary(&people[..0]), "No one else is here");

@@ -90,7 +90,7 @@ mod tests {
     use crate::ui::testing::on_display;
 
     #[test]
-    fn does_not_show_saved_while_comment_is_pending() {
+    fn pending_comment_counts_as_unsaved() {
         on_display(|| {
             let bar = StatusBar::new();
             bar.show(&DocumentStatus { connection: ConnectionStatus::Online, ..DocumentStatus::default() });

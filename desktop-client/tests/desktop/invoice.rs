@@ -26,7 +26,7 @@ fn select_range(window: &AppWindow, cell: &str, right: usize, down: usize) {
 }
 
 #[test]
-fn invoice_from_desktop_and_web_is_correct_in_libreoffice() {
+fn shared_invoice_opens_correctly_in_libreoffice() {
     let desktop = Desktop::new(Backend::new());
     let (ana, ben) = (desktop.sheet("Ana", "invoice"), desktop.sheet("Ben", "invoice"));
     for window in [&ana, &ben] {

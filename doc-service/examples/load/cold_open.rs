@@ -1,4 +1,4 @@
-//! Opens a long document that the server has stored and closed.
+//! Opens a large document that the server has stored and closed.
 
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 use serde_json::{Value, json};

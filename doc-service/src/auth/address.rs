@@ -18,7 +18,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn special_characters_except_slashes_are_percent_encoded() {
+    fn percent_encoding_preserves_slashes() {
         let id = "project/42/été?".parse().unwrap();
         assert_eq!(path(Some(&id), "T"), "/d/project/42/%C3%A9t%C3%A9%3F#T");
         assert_eq!(path(None, "T"), "/#T");

@@ -3,8 +3,8 @@
 //! Any page can make a browser send requests to any address, including localhost. API clients send no
 //! `Origin` and are let through.
 //!
-//! - **Cross-origin requests.** A page gets a response only if the service served it, or if `--allow-origin`
-//!   lists its origin.
+//! - **Cross-origin requests.** A page receives a response only if the service served it, or if
+//!   `--allow-origin` lists its origin.
 //! - **DNS rebinding.** The owner of a domain can point it at 127.0.0.1, so that its pages have the same
 //!   origin as the service. When tokens are not required, the service therefore only responds to known host
 //!   names.

@@ -111,7 +111,7 @@ fn forged_tokens_are_rejected() {
 }
 
 #[test]
-fn missing_secret_is_generated_once_with_owner_only_access() {
+fn generates_private_secret_file_on_first_use() {
     use std::os::unix::fs::PermissionsExt;
     let folder = TestDir::new("secret");
     let path = folder.path().join("secret");

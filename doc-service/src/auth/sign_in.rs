@@ -175,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn oidc_allows_only_invited_or_domain_users() {
+    fn oidc_requires_invitation_or_allowed_domain() {
         let (mut team, domains) = (Team::default(), ["team.example".to_owned()]);
         let ana = team
             .add("Ana", Some("Ana@else.example"), AccessRole::Admin, MemberState::Invited)

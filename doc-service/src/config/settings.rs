@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn password_is_never_sent_in_plaintext_if_any_url_uses_tls() {
+    fn mixed_tls_urls_never_expose_password() {
         let urls = ["redis://:secret@a:1", "rediss://b:2"];
         for [first, second] in [urls, [urls[1], urls[0]]] {
             let refused = settings(&format!("--cluster {first} --cluster {second}")).unwrap_err().to_string();

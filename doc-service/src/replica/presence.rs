@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn presence_is_shared_across_services() {
+    fn presence_is_shared_across_instances() {
         let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
         let ana = here.join(Collaborator::new("Ana", None));
         let ben = here.join(Collaborator::new("Ben", None));
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn user_colors_are_distinct_and_consistent_across_services() {
+    fn user_colors_are_distinct_and_consistent_across_instances() {
         let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
         let green = |name| Collaborator::new(name, Some("#26a269"));
         let clients = [here.join(green("Ana")), here.join(green("Ben")), there.join(green("Carla"))];
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn user_is_reannounced_after_false_disconnect() {
+    fn presence_recovers_from_forged_disconnect() {
         let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
         let ana = here.join(Collaborator::new("Ana", None));
         there.receive(&here.announcement(0).unwrap(), 0);

@@ -225,13 +225,13 @@ impl RoomConnection {
         }
     }
 
-    /// Sends a message once the room's queue has capacity. If the room is gone, [`RoomConnection::receive`]
-    /// reports it.
+    /// Sends a message once the room's queue has capacity. If the room has closed,
+    /// [`RoomConnection::receive`] reports it.
     pub(super) async fn push(&self, outgoing: Outgoing) {
         let _ = self.to_room.send(outgoing).await;
     }
 
-    /// Waits until a message can be sent. Never completes if the room is gone: [`RoomConnection::receive`]
+    /// Waits until a message can be sent. Never completes if the room has closed: [`RoomConnection::receive`]
     /// reports that.
     pub(super) async fn ready(&self) {
         if self.to_room.reserve().await.is_err() {

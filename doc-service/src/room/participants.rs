@@ -145,7 +145,7 @@ impl Participants {
     pub fn check_alive(&mut self, id: ParticipantId, claim: Claim, now: Instant) {
         let Some(participant) = self.members.get_mut(&id) else { return };
         match &mut participant.alive_check {
-            // Only the latest claim counts.
+            // Only the latest claim is valid.
             Some(alive_check) => alive_check.claim = claim,
             None => {
                 let received = participant.outbox.received();

@@ -76,7 +76,7 @@ fn new_and_returning_clients_get_a_fresh_clock() {
 }
 
 #[test]
-fn disconnect_removes_owned_clients_and_their_latest_states() {
+fn disconnect_clears_presence() {
     let mut presence = with_ana();
     presence.announce(MALLORY, &awareness_update(5, 1, "{}"));
     let last = awareness_update(5, 2, "{\"a\":1}");
@@ -101,7 +101,7 @@ fn disconnect_removes_owned_clients_and_their_latest_states() {
 fn reconnect_triggers_liveness_check_of_old_connection() {
     let mut presence = with_ana();
     assert_eq!(presence.announce(ANA_AGAIN, &awareness_update(5, 1, "{}")).check_alive, Some(ANA));
-    // The old connection is gone. Everyone is notified, including Ana, who resends her state.
+    // The old connection has closed. Everyone is notified, including Ana, who resends her state.
     presence.leave(ANA, 1);
     let back = awareness_update(5, 2, "{}");
     assert_eq!(published(&mut presence, ANA_AGAIN, &back), Some(back));
@@ -127,7 +127,7 @@ fn remote_client_liveness_is_checked_via_channel() {
 }
 
 #[test]
-fn echo_only_client_triggers_at_most_one_liveness_check() {
+fn echoes_trigger_at_most_one_liveness_check() {
     let mut presence = with_ana();
     let echo = |clock| awareness_update(5, clock, "{}");
     assert_eq!(presence.announce(ANA_AGAIN, &echo(1)).check_alive, Some(ANA));

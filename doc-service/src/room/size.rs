@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn state_is_written_when_log_reaches_a_quarter_of_its_size() {
+    fn state_is_rewritten_when_log_reaches_threshold() {
         let mut long = document(size(1_000, 10_000));
         long.add(size(250, 1_000));
         assert_eq!(long.state_need(), StateRequirement::None);

@@ -1,4 +1,4 @@
-//! A range's base file: the entries of each slot, and the log offset at which the slot was dumped (its cut
+//! A range's base file: the entries of each slot, and the log offset at which the slot was dumped (its cutoff
 //! offset).
 //!
 //! # Layout

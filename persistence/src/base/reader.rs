@@ -14,7 +14,7 @@ use crate::layout::RangeDir;
 use crate::record::{CUTS_SLOT, Items};
 use crate::record_reader::{NextRecord, RecordReader};
 
-/// The cut offset of each slot in a range, which is the log offset at which the slot was dumped.
+/// The cutoff of each slot in a range, which is the log offset at which the slot was dumped.
 #[derive(Debug)]
 pub(crate) struct CutOffsets {
     first_slot: usize,
@@ -22,7 +22,7 @@ pub(crate) struct CutOffsets {
 }
 
 impl CutOffsets {
-    /// Returns the cut offsets for a range that has no base file, so that the entire log is replayed.
+    /// Returns the cutoffs for a range that has no base file, so that the entire log is replayed.
     pub(crate) fn none(range: usize) -> CutOffsets {
         CutOffsets { first_slot: range * SLOTS_PER_RANGE, cuts: vec![0; SLOTS_PER_RANGE] }
     }
@@ -38,8 +38,8 @@ impl CutOffsets {
     }
 }
 
-/// Calls `each` for every entry in the base file with the given number and size in bytes, and returns the cut
-/// offsets.
+/// Calls `each` for every entry in the base file with the given number and size in bytes, and returns the
+/// cutoff offsets.
 pub(crate) fn restore(
     folder: &RangeDir,
     number: u64,

@@ -75,7 +75,7 @@ impl BaseWriter {
         if self.records.len() >= RECORD_BYTES_TARGET { self.flush() } else { Ok(()) }
     }
 
-    /// Writes the table of cut offsets and waits until all data is durable.
+    /// Writes the table of cutoffs and waits until all data is durable.
     pub(crate) fn finish(&mut self) -> Result<FinishedBase, Error> {
         let mut table = Vec::with_capacity(SLOTS_PER_RANGE * 8);
         for (slot, cut) in (self.first_slot..).zip(&self.cuts) {

@@ -248,7 +248,7 @@ mod tests {
         }
 
         #[test]
-        fn torn_last_record_or_header_loses_only_unacknowledged_data(
+        fn torn_write_loses_only_unacknowledged_data(
             passes in passes(), torn: Index, last_header: bool,
         ) {
             let (mut bytes, places) = journal(&passes);

@@ -6,7 +6,7 @@
 //! - [`writer`]: writes the pending mutations of all ranges.
 //! - [`reader`]: reads incremental files in order. [`tail`]: distinguishes a torn write from corruption.
 //! - [`rewrite`]: compacts a log into a base file. [`piece`]: reads a section of the log for a replica.
-//!   [`backlog`]: merges the pieces of all ranges.
+//!   [`backlog`]: merges the sections from all ranges.
 
 pub(crate) mod backlog;
 pub(crate) mod pending;

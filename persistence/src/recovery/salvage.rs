@@ -197,7 +197,7 @@ fn salvage_base(
     }
     let mut base = BaseWriter::create(&folder.base(new), folder.range, new)?;
     for ((index, slot), entries) in Slot::in_range(folder.range).enumerate().zip(entries) {
-        // Without the slot's cut offset, there is no way to tell which mutations an entry already includes,
+        // Without the slot's cutoff, there is no way to tell which mutations an entry already includes,
         // and a mutation must never be applied twice.
         let unknown = if entries.is_empty() { 0 } else { log_end };
         let mut of_slot =

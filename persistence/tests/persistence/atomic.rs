@@ -129,7 +129,7 @@ proptest! {
 }
 
 #[test]
-fn write_spanning_two_records_of_one_range_is_atomic() {
+fn write_spanning_two_records_is_atomic() {
     let folder = TestDir::in_memory();
     let (store, _) = start_store(&folder);
     let long = vec![0; RECORD_BYTES_TARGET];

@@ -311,7 +311,7 @@ fn large_writes_bypass_the_journal() {
 }
 
 #[test]
-fn journal_grows_if_too_small_for_any_group_commit() {
+fn journal_grows_to_fit_large_commits() {
     let folder = TestDir::in_memory();
     let (store, _keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();

@@ -105,7 +105,7 @@ fn corruption_is_detected_or_affects_only_the_tail() {
     let files: Vec<_> = files.iter().map(|path| (path.clone(), fs::read(path).unwrap())).collect();
     for (path, whole) in &files {
         let (mut flips, mut cuts) = (OutcomeCounts::default(), OutcomeCounts::default());
-        // Most of a base file is the table of cut offsets, whose bytes are all equivalent for this test.
+        // Most of a base file is the table of cutoffs, whose bytes are all equivalent for this test.
         let step = if path.ends_with("base.2") { 7 } else { 1 };
         for at in (0..whole.len()).step_by(step) {
             let mut bytes = whole.clone();

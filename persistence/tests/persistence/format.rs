@@ -138,7 +138,7 @@ fn missing_or_foreign_file_is_named_in_error() {
 }
 
 #[test]
-fn corrupt_range_leaves_other_torn_tails_untouched() {
+fn failed_recovery_does_not_truncate_other_ranges() {
     let folder = TestDir::new();
     drop(open(&on_demand_config(&folder)).unwrap());
     let torn = [&header(b"RUSTILOG", 0, 1, 0)[..], &record(0, &[(0, &number(1))])[..20]].concat();

@@ -145,7 +145,7 @@ fn concurrent_waiters_share_group_commits() {
 }
 
 #[test]
-fn backpressure_is_signaled_and_released_once_written() {
+fn backpressure_clears_once_data_is_written() {
     let folder = TestDir::new();
     let (store, _, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, _syncer) = store.drivers().unwrap();

@@ -330,7 +330,7 @@ fn loss_of_previously_recovered_data_is_detected() {
 }
 
 #[test]
-fn rejects_nonempty_newer_log_file_missing_from_manifest() {
+fn rejects_nonempty_log_missing_from_manifest() {
     let folder = TestDir::new();
     let range = folder.path().join("range-00");
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();

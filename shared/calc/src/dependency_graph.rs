@@ -10,7 +10,7 @@ use super::rewrite::name_of;
 /// Maximum number of distinct ranges. Scanning more would cost more time than it saves.
 const RANGES_MAX: usize = 10_000;
 
-/// Ranges up to this size are recorded cell by cell, so per-row sums in a long table add no ranges.
+/// Ranges up to this size are recorded cell by cell, so per-row sums in a large table add no ranges.
 const SMALL_RANGE_CELLS_MAX: usize = 16;
 
 /// Maximum number of recorded references. Each takes about 40 bytes.

@@ -126,7 +126,7 @@ fn edit_recalculates_only_dependent_and_volatile_formulas() {
 }
 
 #[test]
-fn overwritten_or_colliding_spills_match_fresh_load() {
+fn spill_conflicts_match_full_recalculation() {
     let typed_over = [("D1", "=1"), ("A1", "=SEQUENCE(3)"), ("A1", "7"), ("A2", "=1+1")];
     let crossing = [("D1", "=1"), ("A2", "=SEQUENCE(1,2)"), ("B1", "=SEQUENCE(2)"), ("A2", "")];
     for edits in [typed_over, crossing] {

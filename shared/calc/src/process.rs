@@ -5,8 +5,8 @@
 //! the entire stack.
 //!
 //! No engine detects this in advance or can be interrupted, and running out of memory or stack aborts the
-//! process. The engine therefore gets its own process: the same binary, started with [`FLAG`]. It exits if it
-//! exceeds a limit or its parent is gone.
+//! process. The engine therefore runs in its own process: the same binary, started with [`FLAG`]. It exits if
+//! it exceeds a limit or its parent is gone.
 
 use std::io::{Error, ErrorKind, Read, Result, Write};
 use std::path::PathBuf;

@@ -52,7 +52,7 @@ fn runs(rows: impl Iterator<Item = usize>) -> Vec<Range<u32>> {
     runs
 }
 
-/// Rewrites a formula on sheet `here` so that `SUBTOTAL` gets only the included rows. `None` if it is
+/// Rewrites a formula on sheet `here` so that `SUBTOTAL` receives only the included rows. `None` if it is
 /// unchanged.
 pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[SkippedRows]) -> Option<String> {
     if skipped.iter().all(|rows| rows.hidden.is_empty()) {

@@ -247,7 +247,7 @@ fn export_includes_computed_values() {
 }
 
 #[test]
-fn overly_sparse_csv_export_is_limited_and_reported() {
+fn csv_export_skips_oversized_sheets() {
     let mut document = SheetDocument::new(1).unwrap();
     let put = |document: &mut SheetDocument, sheet: &str, row| {
         document.type_into(sheet, Position { row, col: 0 }, "far").unwrap();

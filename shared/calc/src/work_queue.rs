@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn edits_merge_except_across_live_checkpoints() {
+    fn edits_are_batched_between_checkpoints() {
         let (mut queue, mut slots) = (WorkQueue::default(), Vec::new());
         for row in 1..=5 {
             let (edits, slot) = ([(("s0".into(), row, 0), InputValue::Nothing)].into(), Arc::default());

@@ -126,7 +126,7 @@ fn large_but_valid_workloads_succeed() {
 }
 
 #[test]
-fn value_over_cell_length_limit_is_not_shown() {
+fn oversized_value_is_not_displayed() {
     let mut fixture = Fixture::with_program(Program::new(workspace_binary(SERVER)));
     fixture.fill_column(0, &chain(&"x".repeat(1 << 10), 9, |above| format!("={above}&{above}")));
     assert_eq!((fixture.displayed(7, 0).len(), fixture.displayed(8, 0)), (1 << 17, LIMIT_ERROR.to_owned()));

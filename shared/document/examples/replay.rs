@@ -3,7 +3,7 @@
 //!     gzip -dc TRACE.json.gz | cargo run -p rustidocs-document --example replay -- STEP [TIMES]
 //!
 //! A trace is JSON from <https://github.com/josephg/editing-traces>. It is replayed TIMES times, so a short
-//! trace yields a long document. Without a trace (`< /dev/null`), one is generated from a seed, which is
+//! trace yields a large document. Without a trace (`< /dev/null`), one is generated from a seed, which is
 //! printed. Set SEED in the environment to reproduce it.
 //!
 //! STEP selects the operation. Each edit is one update.

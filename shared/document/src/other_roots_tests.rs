@@ -86,7 +86,7 @@ fn lists_and_removes_extra_data_in_a_text_document() {
 }
 
 #[test]
-fn title_and_light_formatting_are_neither_listed_nor_removed() {
+fn title_and_basic_formatting_are_not_extra_data() {
     let usual = build_update(2, |txn| {
         txn.get_or_insert_map(META).insert(txn, "title", "Plan");
         let content = txn.get_or_insert_text(CONTENT);

@@ -233,7 +233,7 @@ fn shared_formula_is_shifted_from_its_defining_cell() {
 }
 
 #[test]
-fn text_resembling_a_formula_is_not_evaluated_by_libreoffice() {
+fn formula_like_text_stays_text_in_libreoffice() {
     use rustidocs_calc::view::export::workbook_to_csv;
     use rustidocs_runtime::fs;
     use rustidocs_runtime::testing::{TestDir, office};

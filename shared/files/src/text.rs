@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn detects_encoding_and_field_and_decimal_separators() {
+    fn detects_encoding_and_separators() {
         for (file, encoding, separator, decimal) in [
             (&b"name,price\nTea,1.5\n"[..], "UTF-8", ',', '.'),
             (b"name;price\nTea;1,5\nMilk, fresh;2,25", "UTF-8", ';', ','),

@@ -198,7 +198,7 @@ fn unsupported_array_formula_keeps_all_values() {
 }
 
 #[test]
-fn every_array_value_is_compared_unless_volatile() {
+fn nonvolatile_array_values_are_verified() {
     let (document, losses) =
         document(&xlsx(&[("S", &format!("{TENS} | B1:B2 {{=A1:A2}} → 10 | B2 21"))], ""));
     assert_eq!(formula_losses(&losses), [0, 1, 0, 0]);
@@ -224,7 +224,7 @@ fn relative_name_is_resolved_separately_for_each_formula() {
 }
 
 #[test]
-fn cycle_can_pass_through_error_handling_formula() {
+fn circular_reference_can_include_iferror() {
     open_and_verify(&[("S", "A1 =IF(A2>=0,100+A3/2,0) → 200 | A2 =A1 → 200 | A3 =IFERROR(A2,0) → 200")], "");
 }
 
@@ -278,7 +278,7 @@ fn table_grows_with_new_rows_and_round_trips() {
 }
 
 #[test]
-fn newly_failing_formula_keeps_cached_value_for_dependents() {
+fn failing_formula_falls_back_to_cached_value() {
     let cells = "A1 31/12/2020 15:00 | B1 =INT(A1) → 44196 | C1 =B1+1 → 44197 | D1 =[1]Other!A1 → #REF! | E1 =MAX(D1) → #REF!";
     let (document, losses) = document(&xlsx(&[("S", cells)], ""));
     assert_eq!(formula_losses(&losses), [2, 0, 0, 0]);

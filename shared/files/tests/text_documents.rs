@@ -174,14 +174,14 @@ fn unformatted_html_is_pasted_as_plain_text() {
 }
 
 #[test]
-fn pasted_blocks_get_blank_lines_but_inline_text_does_not() {
+fn only_block_pastes_add_blank_lines() {
     assert_eq!(pad_for_paste("**a** b\n", "xy", "z"), "**a** b");
     assert_eq!(pad_for_paste("# a\n", "xy", "\nz"), "\n\n# a\n");
     assert_eq!(pad_for_paste("a\n\nb\n", "\n\n", ""), "a\n\nb");
 }
 
 #[test]
-fn archive_imports_notes_with_folders_and_images() {
+fn imports_archive_with_folders_and_images() {
     let (bytes, address) = pixel();
     let note = "![dot](../files/a%20dot.png) ![[a dot.png]] ![gone](b.png) ![far](https://a.example/c.png) [[Other]]\r\n";
     let files = [
@@ -269,7 +269,7 @@ fn html_export_has_no_scripts_or_external_resources() {
 }
 
 #[test]
-fn heavily_repeated_image_does_not_exhaust_memory() {
+fn repeated_image_does_not_exhaust_memory() {
     let mut bytes = pixel().0;
     bytes.resize(8 << 20, 0);
     let embed = Embed::Picture(DocumentImage::from_bytes(&bytes).unwrap().name);

@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn active_cell_determines_style_toggle_direction() {
+    fn style_toggle_depends_on_active_cell() {
         let mut document = SheetDocument::new(7).unwrap();
         let is_bold = |document: &SheetDocument, name: &str| {
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn undo_preserves_another_users_overwrite() {
+    fn undo_preserves_remote_overwrite() {
         let mut document = SheetDocument::new(7).unwrap();
         document.set_author(AuthorId(1));
         perform(&mut document, SheetAction::Type(at("A1"), "Ana".into()));

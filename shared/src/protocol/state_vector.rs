@@ -103,7 +103,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn covers_is_true_when_no_updates_are_missing() {
+    fn detects_missing_updates() {
         let one: StateVector = [(1, 5), (2, 3)].into_iter().collect();
         let other: StateVector = [(1, 4)].into_iter().collect();
         assert!(one.covers(&other) && !other.covers(&one) && other.covers(&StateVector::new()));

@@ -39,7 +39,7 @@ impl BoundaryScanner {
     ///
     /// # Errors
     ///
-    /// [`ProtocolError`] if the reply is malformed, too long or nested too deeply.
+    /// [`ProtocolError`] if the reply is malformed, too large or nested too deeply.
     pub fn find(&mut self, buf: &[u8], protocol: Protocol) -> Result<BoundaryStatus, ProtocolError> {
         while let Some(due) = self.due.last_mut() {
             let (next, inside) = match element(buf, self.at, protocol)? {
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn reply_boundary_follows_last_element() {
+    fn reply_ends_after_last_element() {
         for reply in [
             &b"+OK\r\n"[..],
             b"$3\r\nabc\r\n",

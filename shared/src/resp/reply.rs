@@ -44,7 +44,7 @@ impl ReplyDecoder {
     ///
     /// # Errors
     ///
-    /// [`ProtocolError`] if the reply is malformed, too long or nested too deeply. The connection cannot be
+    /// [`ProtocolError`] if the reply is malformed, too large or nested too deeply. The connection cannot be
     /// used after that.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<Value>, ProtocolError> {
         self.find(buf)?.map(|end| self.take(buf, end)).transpose()
@@ -55,7 +55,7 @@ impl ReplyDecoder {
     ///
     /// # Errors
     ///
-    /// [`ProtocolError`] if the reply is malformed, too long or nested too deeply.
+    /// [`ProtocolError`] if the reply is malformed, too large or nested too deeply.
     #[inline]
     pub fn find(&mut self, buf: &[u8]) -> Result<Option<usize>, ProtocolError> {
         if buf.len() < self.needed {

@@ -8,7 +8,7 @@
 //!   of 100 bytes (`cargo bench -p shared --bench resp`, best of three runs on two busy cores).
 //!
 //! Each call restarts at the first byte, so `needed` is used to keep the number of calls low. In the middle
-//! of a bulk string, `needed` is the end of that string. For other long requests, it is 25% more than the
+//! of a bulk string, `needed` is the end of that string. For other large requests, it is 25% more than the
 //! number of bytes buffered.
 
 use std::ops::Range;
@@ -166,7 +166,7 @@ fn array(
 }
 
 /// Returns the buffer length at which to retry decoding a request of at least `least` bytes. A short request
-/// is retried after one more byte, so errors surface immediately. A long request is retried once the buffer
+/// is retried after one more byte, so errors surface immediately. A large request is retried once the buffer
 /// has grown by 25%.
 fn retry_threshold(buf: &[u8], least: usize) -> usize {
     const SHORT_BYTES: usize = 16 * 1024;
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_are_ranges_into_the_buffer() {
+    fn arguments_point_into_the_buffer() {
         let bytes = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n*1\r\n";
         assert_eq!(decode_args(bytes), Ok((vec![b"GET".to_vec(), b"k".to_vec()], 20)));
     }
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn incomplete_request_never_overestimates_needed_bytes() {
+    fn size_hint_never_overestimates() {
         assert_eq!(needed(b""), 1);
         assert_eq!(needed(b"*2\r"), 4);
         assert_eq!(needed(b"*2\r\n"), 5);
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn huge_request_in_small_chunks_is_rarely_rescanned() {
+    fn chunked_request_avoids_excessive_rescanning() {
         let mut bytes = b"*1000000\r\n".to_vec();
         bytes.extend_from_slice(&b"$1\r\nx\r\n".repeat(1_000_000));
         let (mut have, mut walked, mut args) = (0, 0, Vec::new());

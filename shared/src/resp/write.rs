@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn bulk_bytes_predicts_the_encoded_size() {
+    fn predicts_encoded_size_of_bulk_string() {
         for length in [0, 1, 9, 10, 99, 100, 12_345] {
             let mut out = Vec::new();
             bulk(&mut out, &vec![b'x'; length]);

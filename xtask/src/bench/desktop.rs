@@ -1,4 +1,4 @@
-//! Measures spreadsheet frame times and the time to open a long document.
+//! Measures spreadsheet frame times and the time to open a large document.
 
 use std::process::Command;
 

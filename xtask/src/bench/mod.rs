@@ -10,7 +10,7 @@
 //! - [`service`]: our document service and Hocuspocus.
 //! - [`sheets`]: the service's resource usage with one large spreadsheet and with many spreadsheets.
 //! - [`documents`]: keystroke latency and the service's edit throughput.
-//! - [`desktop`]: spreadsheet frame times, and opening a long document.
+//! - [`desktop`]: spreadsheet frame times, and opening a large document.
 //! - [`failover`]: failover after a primary is killed, and the cost of QUORUM.
 //! - [`losses`]: acknowledged writes lost when processes are stopped.
 //! - [`jobs`]: accepted jobs that queues lose in a failover.

@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn remeasured_section_replaces_the_old_one() {
+    fn new_results_replace_old_section() {
         let page = "# Benchmarks\n\nhow\n\n## A\n\nold a\n\n## B\n\nold b\n";
         let parts = parse_sections(page);
         assert_eq!(parts.len(), 2);

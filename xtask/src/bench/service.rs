@@ -1,5 +1,5 @@
 //! Compares the document service with Hocuspocus: CPU time for edits and deliveries, keystroke latency,
-//! opening a long document, and the cost of idle open documents.
+//! opening a large document, and the cost of idle open documents.
 //!
 //! The workloads come from `doc-service/examples/load`, which also reads the server processes' metrics.
 

@@ -29,7 +29,7 @@ const TESTS_PER_CORE: usize = 2;
 const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-server", "8.8")];
 
 /// Service tests whose outcome depends on the server, and tests for commands that Redis 7.0 lacks.
-const ON_OTHER_SERVERS: &str = "binary(node) & test(::other_server_) \
+const ON_OTHER_SERVERS: &str = "binary(node) & test(::compat_) \
     | binary(node) & test(/^interop::(replica_of_redis|from_redis|rdb_payloads)::/) \
     | binary(node) & test(/^commands::(consumer_groups::foreign_aof|hyperloglogs::bytes)/) | binary(service) \
     & test(/::(outage|control|disk|resp_only|health|http|lease|race|\
@@ -99,7 +99,7 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
     // nextest takes the union of several filtersets, so the exclusions must be part of a single one.
     let selected = if selected.is_empty() { "all()".to_owned() } else { selected.join(" | ") };
     let skipped: String = skips.iter().map(|skip| format!(" - {}", skip.tests)).collect();
-    nextest.args(["-E", &format!("({selected}) - test(::other_server_){skipped}")]);
+    nextest.args(["-E", &format!("({selected}) - test(::compat_){skipped}")]);
     let outcome = timings::run_and_report(nextest);
     for skip in skips {
         println!("xtask: SKIPPED {}: {}", skip.tests, skip.reason);
@@ -137,7 +137,7 @@ fn on_other_servers() -> TaskResult {
     for (server, version) in OTHER_SERVERS {
         let program = from_conda_forge(server, version)?.join(server);
         println!("xtask: testing the service against {server} {version}");
-        let excluded = if server == "valkey-server" { "none()" } else { "test(::other_server_valkey_)" };
+        let excluded = if server == "valkey-server" { "none()" } else { "test(::compat_valkey_)" };
         let mut nextest = build::cargo(&["nextest", "run", "--tests", "--ignore-default-filter"]);
         nextest.args(["-E", &format!("({ON_OTHER_SERVERS}) - {excluded}")]);
         nextest.env("RUSTIDOCS_OTHER_SERVER", program);

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_direct_or_transitive_gui_dependency_in_server() {
+    fn server_cannot_depend_on_gui_crates() {
         let mut faults = Vec::new();
         check_tree("cluster", "cluster v0.1.0\nbytes v1.10.0\n", &mut faults);
         assert_eq!(faults.len(), 0);

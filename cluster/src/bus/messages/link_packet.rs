@@ -94,7 +94,7 @@ pub fn publisher(sender: NodeId, peer: NodeId) -> Bytes {
     finish(out)
 }
 
-/// Encodes a published message. Returns `None` if it is longer than [`PUBLISHED_BYTES_MAX`].
+/// Encodes a published message. Returns `None` if it is larger than [`PUBLISHED_BYTES_MAX`].
 pub fn publish(sender: NodeId, channel: &[u8], payload: &[u8]) -> Option<Bytes> {
     if channel.len() + payload.len() > PUBLISHED_BYTES_MAX {
         return None;

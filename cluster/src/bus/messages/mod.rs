@@ -41,7 +41,7 @@ use super::counters::Counters;
 use super::packet::PacketKind;
 use crate::topology::{Health, Member};
 
-/// The published message is too long for a bus packet.
+/// The published message is too large for a bus packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("message too long for the cluster bus")]
 pub struct MessageTooLong;

@@ -88,7 +88,7 @@ pub(super) enum RegisterUpdateOutcome {
     Done,
     /// The register already had an equal or higher rank.
     Not,
-    /// Unchanged, because the rank is too high for this encoding or the value would be too long.
+    /// Unchanged, because the rank is too high for this encoding or the value would be too large.
     NeedsDense,
 }
 

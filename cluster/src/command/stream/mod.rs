@@ -6,7 +6,7 @@
 //! - [`read`]: XRANGE, XREVRANGE and XREAD.
 //! - [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the logged results of reads and claims.
 //! - Consumer groups. [`group`]: XGROUP. [`read_group`]: XREADGROUP. [`pending`]: XACK and XPENDING.
-//!   [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the results of reads and claims, as the log gets them.
+//!   [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the results of reads and claims, as they are logged.
 
 mod add;
 mod claim;

@@ -190,7 +190,7 @@ impl Engine {
                 }
                 Ok(())
             }
-            // The peer retries, and gets a reply once the keys have arrived.
+            // The peer retries, and receives a reply once the keys have arrived.
             SlotKeys::InTransit => {
                 self.transfers.leaving.insert(slot, 0);
                 Ok(())

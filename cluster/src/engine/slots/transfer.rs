@@ -4,15 +4,15 @@
 //! 1. The source hands off the slots ([`Engine::hand_off_slots`]): it stops serving and claiming them, in a
 //!    new config epoch. All electable nodes in its shard persist the handoff before the target is notified.
 //! 2. The target accepts ([`Engine::accept_slots`]). Before it serves the slots, all electable nodes in its
-//!    shard persist both the acceptance and all of the slots' data.
+//!    shard persist both this decision and all of the slots' data.
 //! 3. The target completes the transfer ([`Engine::complete`]), serving and claiming the slots. The source
 //!    receives the claim and deletes the keys.
 //!
-//! After step 1, only the target's shard knows who owns the slots. If the source gets no response, it sends a
-//! [`Message::TransferQuery`]. The target's primary replies with the owner's claim, or states that it never
-//! took the slots and never will ([`Message::TransferRefused`]), in which case the source reclaims them in a
-//! new epoch. Between steps 2 and 3 there is no reply: the transfer must complete, under a new primary if
-//! necessary.
+//! After step 1, only the target's shard can determine who owns the slots. If the source gets no response, it
+//! sends a [`Message::TransferQuery`]. The target's primary replies with the owner's claim, or states that it
+//! never took the slots and never will ([`Message::TransferRefused`]), in which case the source reclaims them
+//! in a new epoch. Between steps 2 and 3 there is no reply: the transfer must complete, under a new primary
+//! if necessary.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -176,7 +176,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Takes ownership of the slots, after all electable nodes in the shard have persisted the acceptance and
+    /// Takes ownership of the slots, after all electable nodes in the shard have persisted the decision and
     /// the data. Returns the epoch of the new claim.
     ///
     /// # Errors

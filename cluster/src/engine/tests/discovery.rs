@@ -127,7 +127,7 @@ fn unsolicited_pong_is_ignored() {
 }
 
 #[test]
-fn reply_with_different_id_is_not_mistaken_for_peer() {
+fn reply_with_wrong_id_is_not_attributed_to_peer() {
     let mut network = Network::with_cluster(3, 8);
     let peer = network.id(1);
     let link = network.engines[0].topology().member(peer).unwrap().contact.open_link().unwrap();
@@ -156,7 +156,7 @@ fn gossip_does_not_restore_forgotten_node() {
 }
 
 #[test]
-fn moved_node_is_found_through_its_own_heartbeats() {
+fn heartbeats_reveal_address_change() {
     let mut network = Network::with_cluster(3, 10);
     let moved = network.id(1);
     let mut told = heartbeat(Vec::new());

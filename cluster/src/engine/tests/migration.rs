@@ -195,7 +195,7 @@ fn released_slot_rejects_other_changes() {
         assert_eq!((engine.set_slot_stable(slot), engine.migrate_slot(slot, to)), (Ok(()), Ok(())));
         engine.set_slot_node(slot, to, SlotKeys::None).unwrap();
     });
-    // The new owner is gone for good.
+    // The new owner has failed permanently.
     network.execute(0, |engine, now, _| engine.forget(to, now)).unwrap();
     assert!(!network.engines[0].awaits_claims());
     network.execute(0, |engine, _, _| engine.set_slot_stable(slot)).unwrap();
@@ -223,7 +223,7 @@ fn claim_is_irreversible_once_slot_is_released() {
 }
 
 #[test]
-fn node_with_stale_owner_sends_claim_to_import_source() {
+fn claim_is_sent_to_import_source_rather_than_stale_owner() {
     let (mut network, slot) = cluster_with_migration(14);
     let to = network.id(1);
     // The third node still lists the first node as the owner.
@@ -261,7 +261,7 @@ fn claim_survives_concurrent_epoch_bumps_by_old_owner() {
 }
 
 #[test]
-fn claim_is_accepted_even_if_epoch_is_known() {
+fn claim_propagates_immediately_after_epoch_bump() {
     let (mut network, slot) = cluster_with_migration(16);
     let to = network.id(1);
     network.execute(1, |engine, _, _| engine.take_new_epoch());
@@ -349,7 +349,7 @@ fn forgetting_node_cancels_its_migrations() {
 }
 
 #[test]
-fn slot_moved_back_and_forth_is_always_claimed_in_new_epoch() {
+fn each_slot_move_uses_a_new_epoch() {
     let (mut network, slot) = cluster_with_slot(5);
     for round in 0..6 {
         let (from, to) = (round % 2, (round + 1) % 2);

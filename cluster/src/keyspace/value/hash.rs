@@ -451,7 +451,7 @@ mod tests {
         }
 
         #[test]
-        fn field_expiries_remain_attached_to_correct_fields(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
+        fn each_field_keeps_its_own_ttl(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
             let (mut hash, mut model) = (Hash::new(), BTreeMap::new());
             for (step, n, time) in steps {
                 match step {

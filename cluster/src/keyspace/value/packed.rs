@@ -1,4 +1,4 @@
-//! Strings packed into one allocation: an entire small collection, or one node of a long list.
+//! Strings packed into one allocation: an entire small collection, or one node of a large list.
 //!
 //! Each entry consists of a length prefix, the bytes, and a length suffix, allowing traversal in both
 //! directions. Strings up to 127 bytes have just two bytes of overhead. Free space at the front makes

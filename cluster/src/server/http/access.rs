@@ -78,7 +78,7 @@ pub(super) fn check_command(exchange: &RequestContext, name: &str) -> Result<()>
     if access::user(&exchange.node, &exchange.user).is_some_and(|user| has_command(&user, name)) {
         return Ok(());
     }
-    forbid(&format!("This path requires permission to run the command '{name}'."))
+    forbid(&format!("This endpoint requires permission to run the command '{name}'."))
 }
 
 fn check_without_password(exchange: &RequestContext, config: &Config) -> Result<()> {

@@ -61,7 +61,7 @@ pub(super) async fn handle(exchange: &RequestContext, body: Incoming) -> Result 
 }
 
 fn method_not_allowed(methods: &'static str) -> HttpError {
-    HttpError::new(StatusCode::METHOD_NOT_ALLOWED, format!("This path only supports {methods}."))
+    HttpError::new(StatusCode::METHOD_NOT_ALLOWED, format!("This endpoint only supports {methods}."))
         .with_header(ALLOW, methods)
 }
 

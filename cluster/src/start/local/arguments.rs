@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn half_of_the_nodes_are_replicas_in_clusters_of_six_or_more() {
+    fn clusters_of_six_or_more_nodes_have_replicas() {
         let arguments = parse_line("--nodes 6").unwrap();
         assert_eq!((arguments.primaries, arguments.settings.len()), (3, 6));
         assert!(arguments.settings.iter().all(|settings| settings.get("appendonly") == Some("yes")));

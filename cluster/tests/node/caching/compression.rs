@@ -1,4 +1,4 @@
-//! `compression-threshold`: long strings use less memory, and compression is transparent to clients.
+//! `compression-threshold`: large strings use less memory, and compression is transparent to clients.
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::wait;
@@ -48,7 +48,7 @@ fn compression_does_not_change_replies_to_random_commands() {
 }
 
 #[test]
-fn long_values_stay_compressed_after_restart() {
+fn large_values_stay_compressed_after_restart() {
     let mut server = TestServer::start(&ON);
     let primary = server.node.port().to_string();
     let replica = TestServer::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &primary]);

@@ -199,7 +199,7 @@ fn lowering_maxmemory_evicts_keys_immediately() {
 }
 
 #[test]
-fn deletes_work_when_memory_is_full_even_in_transaction() {
+fn deletes_are_allowed_when_out_of_memory() {
     let deleting = [
         "LPOP l",
         "BRPOP l none 0",

@@ -16,7 +16,7 @@ fn counts_every_kind_of_key_access() {
 }
 
 #[test]
-fn sampling_finds_hot_key_when_loop_period_equals_ratio() {
+fn sampling_finds_hot_key_in_periodic_workload() {
     let server = TestServer::start(&["--hotkeys-sample-ratio", "10"]);
     let mut client = server.connect();
     let key = |number: usize| if number % 10 == 3 { "hot".to_owned() } else { format!("cold{number}") };

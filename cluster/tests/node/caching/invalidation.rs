@@ -53,7 +53,7 @@ fn deletes_only_matching_keys() {
 }
 
 #[test]
-fn replica_invalidates_whole_cluster_despite_primary_crash() {
+fn cluster_wide_invalidation_survives_primary_crash() {
     let mut cluster = with_replicas();
     let mut client = raw(cluster.node(3));
     fill(&mut client, "old:", 1_000);

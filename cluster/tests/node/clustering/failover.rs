@@ -55,7 +55,7 @@ fn key_at(cluster: &Cluster, owner: usize) -> String {
 }
 
 #[test]
-fn replica_replaces_killed_primary_without_losing_saved_writes() {
+fn failover_preserves_committed_writes() {
     let mut cluster = synced_cluster();
     let key = key_at(&cluster, 0);
     save(&mut raw(cluster.node(0)), &format!("{{{key}}}:saved"), "saved");
@@ -152,7 +152,7 @@ fn increment_loop(port: u16, key: &str, level: AckLevel, done: &AtomicU64, stop:
 }
 
 #[test]
-fn acked_or_saved_writes_survive_failover_of_paused_primary() {
+fn acknowledged_writes_survive_when_primary_freezes() {
     // A lagging replica drops out of the in-sync set and is then, correctly, not elected. This node timeout
     // allows one second of lag.
     let (cluster, node_timeout) = (long_timeout_cluster(), Duration::from_secs(3));
@@ -211,7 +211,7 @@ fn stalled_replica_does_not_delay_replies() {
 }
 
 #[test]
-fn primary_hands_over_without_lost_writes_or_errors() {
+fn handover_causes_no_errors_or_data_loss() {
     let cluster = synced_cluster();
     let key = key_at(&cluster, 2);
     let ports = [cluster.node(2).port(), cluster.node(5).port()];

@@ -90,7 +90,7 @@ fn primary_with_wiped_directory_is_replaced_and_resynced() {
 }
 
 #[test]
-fn primary_with_full_disk_hands_over_without_losing_saved_writes() {
+fn full_disk_triggers_failover_without_data_loss() {
     /// Maximum file size in bytes once the disk is full.
     const FULL_BYTES: u64 = 64 * 1024;
     let mut cluster = cluster();

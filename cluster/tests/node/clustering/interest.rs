@@ -57,7 +57,7 @@ fn no_messages_are_sent_to_nodes_without_subscribers() {
 }
 
 #[test]
-fn pattern_subscriber_receives_all_channels_until_it_leaves() {
+fn pattern_subscription_covers_all_channels_while_active() {
     let cluster = three_nodes();
     let mut publisher = cluster.node(0).wire();
     let mut listener = cluster.node(2).wire();
@@ -145,7 +145,7 @@ fn frozen_node_delays_subscriptions_only_briefly() {
 }
 
 #[test]
-fn unread_published_messages_do_not_cause_pfail() {
+fn pubsub_backlog_does_not_cause_pfail() {
     let folder = TestDir::new("cluster-interest");
     let (port, dir) = (ports::consecutive_free_ports(3), folder.path().display().to_string());
     let port_text = port.to_string();

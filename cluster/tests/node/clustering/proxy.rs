@@ -413,7 +413,7 @@ fn nodes_authenticate_to_each_other() {
 }
 
 #[test]
-fn long_replies_and_pipelines_are_merged_intact() {
+fn merges_large_replies_and_pipelines_correctly() {
     let cluster = primaries();
     let mut client = raw(cluster.node(0));
     let value = "x".repeat(300_000);

@@ -93,7 +93,7 @@ fn seed() -> u64 {
 }
 
 #[test]
-fn random_pipelines_through_random_nodes_match_single_node() {
+fn proxied_pipelines_behave_like_a_single_node() {
     let cluster = with_replicas();
     let mut rng = Rng::from_seed(seed());
     let tags: Vec<String> = (0..9).map(|number| format!("tag{number}")).collect();

@@ -31,7 +31,7 @@ fn names(frame: &RawFrame) -> BTreeSet<String> {
 }
 
 #[test]
-fn cluster_replies_match_redis_shape() {
+fn cluster_replies_match_redis_format() {
     let theirs = Cluster::with_options(ServerBinary::Redis, 3, 0, &[]);
     let ours = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     for resp3 in [false, true] {

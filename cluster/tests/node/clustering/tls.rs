@@ -28,7 +28,7 @@ fn redis_cli(certificates: &Certificates, args: &[&str]) -> String {
 }
 
 #[test]
-fn tls_cluster_fails_over_and_keeps_saved_writes() {
+fn failover_over_tls_preserves_committed_writes() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
     let mut cluster = Cluster::encrypted(3, 1, &certificates);
@@ -66,7 +66,7 @@ fn tls_cluster_fails_over_and_keeps_saved_writes() {
 }
 
 #[test]
-fn node_from_different_ca_cannot_join() {
+fn node_with_untrusted_certificate_cannot_join() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
     let cluster = Cluster::encrypted(1, 0, &certificates);
@@ -110,7 +110,7 @@ fn check_keys(cluster: &Cluster, command: &str) {
 }
 
 #[test]
-fn running_cluster_switches_to_tls_node_by_node() {
+fn supports_rolling_upgrade_to_tls() {
     let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
     let ([certificate, key], authority) = (certificates.issue_without_host("node"), certificates.authority());

@@ -88,7 +88,7 @@ fn key_of_wrong_type_does_not_wake_blocked_clients() {
 }
 
 #[test]
-fn earlier_key_of_wrong_type_does_not_block_later_key() {
+fn blocked_pop_skips_keys_of_the_wrong_type() {
     let server = TestServer::start(&[]);
     let mut waiting = blocked_client(&server, &["BLPOP", "{t}a", "{t}b", "0"]);
     let mut writer = server.connect();

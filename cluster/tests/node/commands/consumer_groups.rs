@@ -63,7 +63,7 @@ fn replies_to_random_commands_match_redis() {
 }
 
 #[test]
-fn other_server_replies_match_ours() {
+fn compat_valkey_returns_the_same_replies() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     compare_random_commands(true);
 }

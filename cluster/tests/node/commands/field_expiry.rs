@@ -117,14 +117,14 @@ fn events(client: &mut RawClient, listener: &mut RawClient) -> Vec<String> {
 }
 
 #[test]
-fn replies_match_recording() {
+fn replies_match_golden_file() {
     let server = TestServer::start(&[]);
     check(&mut server.connect(), "");
 }
 
 /// Debian's redis-server lacks these commands.
 #[test]
-fn other_server_replies_match_recording() {
+fn compat_golden_file_is_up_to_date() {
     let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
     let server = TestServer::start(&[]);
     let folder = TestDir::new("fields");

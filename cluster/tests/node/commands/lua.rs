@@ -234,7 +234,7 @@ fn scripts_are_atomic_and_deadlock_free_in_any_key_order() {
 }
 
 #[test]
-fn endless_script_can_be_killed_with_single_worker() {
+fn infinite_loop_can_be_killed_on_single_worker_node() {
     let server = TestServer::start(&["--io-threads", "1", "--busy-reply-threshold", "10"]);
     let (mut runner, mut other) = (server.connect(), server.connect());
     other.cmd("SET k v PX 3600000");

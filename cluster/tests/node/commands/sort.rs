@@ -9,7 +9,7 @@ use crate::replication::{assert_same_data, primary, replica_of};
 use crate::support::server::TestServer;
 
 #[test]
-fn patterns_resolve_in_same_database_as_in_redis() {
+fn patterns_resolve_in_the_selected_database() {
     assert_matches_redis(
         &[],
         "a MSET w_1 9 w_2 8 w_4 7

@@ -197,7 +197,7 @@ fn watched_key_expiry_aborts_exec_even_without_access() {
 }
 
 #[test]
-fn already_expired_watched_key_aborts_exec_only_if_recreated() {
+fn watch_ignores_expired_key_unless_it_is_recreated() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     // The node soon removes the expired key. WATCH may come before or after that.

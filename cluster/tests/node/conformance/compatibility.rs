@@ -134,7 +134,7 @@ fn compatibility_page_lists_every_missing_valkey_feature() {
 }
 
 #[test]
-fn other_server_features_match_valkey_list() {
+fn compat_valkey_feature_list_is_up_to_date() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     let folder = TestDir::new("compatibility");
     let valkey = TestNode::redis(folder.path(), &[]);

@@ -238,7 +238,7 @@ fn env_number(name: &str) -> Option<u64> {
 }
 
 #[test]
-fn encoding_of_stored_difference_depends_on_remaining_members() {
+fn diff_result_encoding_depends_on_its_members() {
     let folder = TestDir::new("differential");
     let (_ours, _redis, mut pair) = pair(&folder, false);
     let long = "m".repeat(65);

@@ -136,7 +136,7 @@ fn configured_limits_are_enforced() {
     let mut node = Fixture::start(&["--proto-max-bulk-len", "1mb", "--client-query-buffer-limit", "1mb"]);
     let said = node.replies_to(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1048577\r\n");
     assert_eq!(said, ["-ERR Protocol error: invalid bulk length"]);
-    // A pipeline of complete requests may be longer than the limit, but a single request may not.
+    // A pipeline of complete requests may be larger than the limit, but a single request may not.
     let mut client = node.server.connect();
     let pipeline = format!("ECHO {}\r\n", "x".repeat(1_000)).repeat(3_000);
     client.send_bytes(pipeline.as_bytes());

@@ -88,7 +88,7 @@ fn check_redirects(primary_port: u16, replica_port: u16) {
 }
 
 #[test]
-fn replies_match_recording() {
+fn replies_match_golden_file() {
     let primary = primary();
     let replica = replica_of(&primary);
     check_filters(primary.node.port());
@@ -97,7 +97,7 @@ fn replies_match_recording() {
 
 /// Debian's redis-server does not support these features.
 #[test]
-fn other_server_replies_match_recording() {
+fn compat_valkey_golden_file_is_up_to_date() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     let folder = TestDir::new("filters");
     let primary = TestNode::redis(folder.path(), &[]);

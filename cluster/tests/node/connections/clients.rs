@@ -298,7 +298,7 @@ fn idle_timeout_does_not_apply_to_subscribed_or_blocked_clients() {
 }
 
 #[test]
-fn longer_of_two_pauses_wins() {
+fn longest_pause_takes_precedence() {
     let server = TestServer::start(&[]);
     let (mut client, mut writer) = (server.connect(), server.connect());
     assert_eq!(client.cmd("CLIENT PAUSE 60000 WRITE"), "+OK");

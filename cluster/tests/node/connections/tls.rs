@@ -105,7 +105,7 @@ fn client_without_valid_certificate_gets_clear_error() {
     let wary = encrypted.redis_cli(&files, &["SET", "k", "v"]);
     assert!(output_text(&wary).contains("certificate verify failed"), "{}", output_text(&wary));
 
-    // A plaintext client gets no valid-looking reply on this port.
+    // A plaintext client receives no valid-looking reply on this port.
     let plain =
         Command::new(binary::installed("redis-cli")).args(["-p", &encrypted.port, "SET", "k", "v"]).output();
     assert!(!output_text(&plain.unwrap()).contains("OK"));
@@ -191,7 +191,7 @@ impl TlsNode {
 }
 
 #[test]
-fn tls_cluster_encrypts_migrate_even_in_standalone_mode() {
+fn migrate_honors_tls_cluster_in_standalone_mode() {
     let encrypted = TlsNode::start(&[]);
     let source = encrypted.start_other(&["--tls-cluster", "yes"]);
     let mut wire = source.wire();

@@ -188,7 +188,7 @@ fn patterns_and_databases_cannot_bypass_rules() {
 }
 
 #[test]
-fn blocked_or_monitoring_client_is_closed_only_on_revocation() {
+fn only_revocation_disconnects_monitors_and_blocked_clients() {
     let server = TestServer::start(&[]);
     let [mut admin, mut keeps, mut loses, mut monitor] = [(); 4].map(|()| server.connect());
     expect(&mut admin, "ACL SETUSER ana on nopass +@all ~a ~b");

@@ -98,7 +98,7 @@ fn appendfsync_always_acks_only_writes_on_disk() {
     let mut answered = 0;
     loop {
         client.send_line(&format!("SET {{t}}{answered} {value}"));
-        // The write that did not fit gets no reply, and its connection is closed.
+        // The write that did not fit receives no reply, and its connection is closed.
         match client.try_read() {
             Some(reply) if reply.kind == '+' => answered += 1,
             Some(reply) => break assert!(format!("{reply:?}").starts_with("-MISCONF "), "{reply:?}"),
@@ -117,7 +117,7 @@ fn appendfsync_always_acks_only_writes_on_disk() {
 }
 
 #[test]
-fn node_starts_after_initial_startup_fails_on_full_disk() {
+fn recovers_from_full_disk_during_first_startup() {
     let folder = TestDir::new("full");
     let mut command = std::process::Command::new("/bin/sh");
     command

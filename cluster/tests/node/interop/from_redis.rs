@@ -100,7 +100,7 @@ fn redis_files_are_imported_once_and_left_untouched() {
 }
 
 #[test]
-fn interrupted_import_restarts_without_mixing_in_other_files() {
+fn interrupted_import_restarts_from_scratch() {
     let folder = TestDir::new("redis");
     let (dir, log) = (folder.path(), folder.path().join("appendonlydir"));
     let commands =
@@ -214,7 +214,7 @@ fn redis_loads_point_in_time_snapshot() {
 }
 
 #[test]
-fn write_right_after_replicaof_no_one_is_accepted() {
+fn accepts_writes_immediately_after_promotion() {
     let primary = primary();
     let replica = replica_of(&primary);
     wait_in_sync(&primary, &replica);

@@ -193,7 +193,7 @@ fn unsupported_value_aborts_import_and_names_key() {
 }
 
 #[test]
-fn first_takeover_attempt_before_snapshot_is_rejected() {
+fn premature_promotion_requires_confirmation() {
     let folder = TestDir::new("following");
     let ((redis, mut theirs), server) =
         (start_source(&folder, &["--repl-diskless-sync-delay", "600"]), primary());

@@ -50,7 +50,7 @@ fn only_reads_count_as_hits_or_misses() {
 }
 
 #[test]
-fn call_rejection_and_failure_counts_match_redis() {
+fn command_counters_match_redis() {
     let folder = TestDir::new("counted");
     let [ours, redis] = [ServerBinary::Ours, ServerBinary::Redis].map(|program| {
         let node = TestNode::start_in(program, folder.path(), &["--maxmemory-policy", "noeviction"]);

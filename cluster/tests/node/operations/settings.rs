@@ -326,7 +326,7 @@ fn debian_config_starts_persistent_daemon() {
 
 /// The stock Redis 8.8 and Valkey 9.1 files also have these settings.
 #[test]
-fn node_starts_with_newer_configs_despite_unwritable_pid_file() {
+fn tolerates_newer_settings_and_unwritable_pid_file() {
     let options = "--pidfile /proc/nosuch/pid --array-slice-size 4096 --array-sparse-kmax 10 --array-sparse-kmin 5 \
         --hide-user-data-from-log yes --commandlog-execution-slower-than 7 --commandlog-slow-execution-max-len 128 \
         --commandlog-reply-larger-than 1048576 --rdb-version-check strict --primaryauth secret";

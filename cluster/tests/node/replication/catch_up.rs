@@ -22,7 +22,7 @@ use crate::support::server::TestServer;
 /// An expiry time far enough in the future that it never passes during a test.
 const FAR_MS: u64 = 4_000_000_000_000;
 
-/// Writes keys of every type in all ranges, a slot with many keys, and a long value.
+/// Writes keys of every type in all ranges, a slot with many keys, and a large value.
 fn fill(server: &TestServer) {
     let mut client = server.connect();
     let mut lines = vec![format!("SET long {}", "x".repeat(3_000_000))];
@@ -227,7 +227,7 @@ fn wait_both_in_sync(primary: &TestNode) {
     wait::until("its replica is in sync", || info_field(primary, "in_sync_copies") == "2");
 }
 
-/// Writes until stopped or the primary is gone. Returns the highest number acknowledged at QUORUM for all
+/// Writes until stopped or the primary fails. Returns the highest number acknowledged at QUORUM for all
 /// keys.
 fn write_at_quorum(port: u16, keys: &[String], stop: &AtomicBool) -> u64 {
     let mut client = RawClient::connect(port, false);
@@ -247,7 +247,7 @@ fn write_at_quorum(port: u16, keys: &[String], stop: &AtomicBool) -> u64 {
 }
 
 #[test]
-fn killing_replica_during_catch_up_loses_no_quorum_writes() {
+fn quorum_writes_survive_replica_crash_during_catch_up() {
     let kills = cases(3, 8);
     let mut cluster = Cluster::with_options(
         ServerBinary::Ours,

@@ -143,7 +143,7 @@ fn renamed_key_is_detected_in_large_slot() {
 }
 
 #[test]
-fn comparison_is_off_until_period_is_set_at_runtime() {
+fn comparison_can_be_enabled_at_runtime() {
     let primary = primary(&["--repl-digest-period", "0"]);
     let replica = replica_of(&primary);
     primary.connect().cmd("SET a 1");

@@ -167,7 +167,7 @@ fn replica_offset_counts_only_applied_writes() {
     let (mut writer, mut reader) = (primary.connect(), replica.connect());
     let process = replica.node.process().unwrap();
     process.pause();
-    // These records are small but slow to apply. The replica gets them all at once.
+    // These records are small but slow to apply. The replica receives them all at once.
     let slow = ["SETBIT {t}bits 2000000 1"].into_iter().chain(["BITOP NOT {t}bits {t}bits"; 30]);
     let lines = slow.chain(["SET {t}last 1"]);
     writer.call_all(&lines.map(|line| line.split(' ').collect::<Vec<_>>()).collect::<Vec<_>>());

@@ -204,7 +204,7 @@ fn migration_state_survives_crash() {
 }
 
 #[test]
-fn unsynced_migration_leaves_slot_with_old_owner_after_power_loss() {
+fn power_loss_rolls_back_unsynced_migration() {
     const FILES: [&str; 2] = ["nodes.conf", "nodes.conf.journal"];
     let mut cluster = Cluster::ours(3, 0);
     let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();

@@ -132,7 +132,7 @@ fn slot_claim_waits_for_electable_replicas_on_both_sides() {
 }
 
 #[test]
-fn slot_with_remaining_keys_is_not_claimed() {
+fn nonempty_slot_is_not_claimed() {
     let (cluster, slot, key) = migrating_cluster();
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let to_id = id(&mut target);

@@ -1,5 +1,4 @@
-//! Streaming slot migration. Clients see no errors and no data is lost, no matter which node is killed during
-//! the migration.
+//! Streaming slot migration. Killing any node mid-migration causes no client errors or data loss.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read as _};
@@ -55,8 +54,7 @@ fn migrate_to(from: &TestNode, range: &str, to: &str) {
     assert_eq!(raw(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {range} NODE {to}")), "+OK");
 }
 
-/// A client that follows redirects and increments counters in transactions. It checks that each counter's
-/// values are consecutive.
+/// A client that follows redirects, increments counters in transactions and checks they are consecutive.
 struct Counter<'c> {
     cluster: &'c Cluster,
     client: RawClient,
@@ -68,8 +66,7 @@ impl<'c> Counter<'c> {
         Counter { cluster, client: raw(cluster.node(node)), slowest: Duration::ZERO }
     }
 
-    /// Increments a counter. If `in_transaction` is true, also appends to a list in the same transaction.
-    /// Returns the reply with the new counter value.
+    /// Increments a counter and returns the reply. With `in_transaction`, also appends to a list atomically.
     fn increment(&mut self, tag: &str, in_transaction: bool) -> String {
         loop {
             let began = Instant::now();
@@ -94,7 +91,7 @@ impl<'c> Counter<'c> {
 }
 
 #[test]
-fn slots_migrate_under_writes_without_errors_or_loss() {
+fn slots_migrate_safely_under_write_load() {
     let cluster = Cluster::ours(2, 1);
     let tags = tags(0, 4_095, 40);
     let stop = AtomicBool::new(false);
@@ -318,8 +315,7 @@ fn invalid_migration_is_rejected_without_side_effects() {
     assert_eq!(refused("SLOTSRANGE 0 5 NODE ID1 SLOTSRANGE 7"), "-ERR syntax error");
     let replica = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 5 NODE {}", ids[1]);
     assert_eq!(raw(cluster.node(2)).cmd(&replica), "-ERR You can use SETSLOT only with masters.");
-    // These migration requests come from an unknown node, include slots that the source does not own, or use
-    // an unsupported version.
+    // Invalid requests: an unknown node, slots that the source does not own, or an unsupported version.
     let offer = |line: &str| raw(cluster.node(1)).cmd(&format!("SLOTSYNC {line}"));
     let name = "1".repeat(40);
     assert_eq!(offer(&format!("9 {name} {} 0-5", ids[0])), "-ERR this node only supports SLOTSYNC version 1");
@@ -535,7 +531,7 @@ fn target_does_not_expire_keys_during_import() {
     let due = unix_ms() + 30;
     keys.iter().for_each(|key| source.send_key(key, due));
     assert_eq!(source.request_confirmation(), ACK);
-    // The target's own key expires after the two imported keys. Once it is gone, the target must also have
+    // The target's own key expires after the two imported keys. By then, the target must also have
     // checked the imported keys and kept them.
     let mut client = raw(cluster.node(1));
     let own = &tags(9_000, 9_999, 1)[0];

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn only_deletion_messages_for_this_document_are_handled() {
+    fn ignores_deletion_of_other_documents() {
         let [plan, other]: [DocumentId; 2] = ["Ana's\"plan\"", "other"].map(|id| id.parse().unwrap());
         assert!(is_deletion_of(deletion_message(&plan).as_bytes(), &plan));
         assert!(!is_deletion_of(deletion_message(&other).as_bytes(), &plan));

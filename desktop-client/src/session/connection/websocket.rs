@@ -430,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn saved_count_is_per_connection() {
+    fn saved_count_is_tracked_per_connection() {
         let mut sent = SentEdits::default();
         [3, 4, 9].into_iter().for_each(|number| sent.push(number));
         assert_eq!(sent.mark_saved(0), None);

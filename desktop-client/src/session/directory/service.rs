@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn kind_of_existing_document_is_fetched_from_service() {
+    fn fetches_document_kind_from_service() {
         let info = r#"{"id":"plan","kind":"text","title":"Plan","created":1,"modified":1}"#;
         assert_eq!(create_with_conflict("200 OK", info), Ok(DocumentKind::Text));
         for status in ["404 Not Found", "503 Service Unavailable"] {

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn truncated_file_yields_exactly_its_complete_records() {
+    fn recovers_complete_records_from_truncated_file() {
         let mut bytes = Vec::new();
         write_header(&header(), &mut bytes).unwrap();
         let mut ends = vec![bytes.len()];
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn reading_stops_at_bit_flip_and_returns_no_corrupt_edits() {
+    fn reading_stops_at_corrupt_record() {
         let mut bytes = Vec::new();
         write_header(&header(), &mut bytes).unwrap();
         let edits: Vec<LocalEdit> = (1..=3).map(|n| edit(n, b"update")).collect();

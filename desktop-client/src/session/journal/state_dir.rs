@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn journals_and_copies_are_accessible_only_by_owner() {
+    fn journals_and_copies_are_private() {
         let state = TempDir::new();
         // This directory was created by an older version.
         fs::create_dir_all(state.path().join("rustidocs")).unwrap();

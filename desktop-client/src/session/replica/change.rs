@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn delta_converts_to_positioned_changes() {
+    fn converts_delta_to_changes() {
         let walk = vec![Delta::Retain(2), Delta::Insert("é😀".into()), Delta::Retain(1), Delta::Delete(3)];
         let changes =
             [ViewChange::Insert { at: 2, text: "é😀".into() }, ViewChange::Delete { at: 5, chars: 3 }];

@@ -91,7 +91,7 @@ fn edits_sent_on_lost_connection_are_resent() {
 }
 
 #[test]
-fn edits_are_held_while_read_only_and_sent_when_access_returns() {
+fn edits_are_held_until_write_access_is_restored() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     let [reader, writer] =
         [AccessRole::Read, AccessRole::Write].map(|role| Access { role, ..Access::without_auth() });

@@ -209,7 +209,7 @@ mod tests {
     use crate::ui::testing::on_display;
 
     #[test]
-    fn long_document_is_paginated_with_page_numbers_in_toc() {
+    fn printed_table_of_contents_has_page_numbers() {
         on_display(|| {
             let rows: String = (1..=60).map(|row| format!("| row{row} | {row} |\n")).collect();
             let source =

@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accepts_words_in_any_of_the_users_languages() {
+    fn accepts_words_in_any_configured_language() {
         let folder = TestDir::new("dictionaries");
         for (name, aff, dic) in [
             ("en_GB", "SET UTF-8", &b"1\ncolour"[..]),

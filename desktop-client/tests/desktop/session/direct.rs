@@ -65,7 +65,7 @@ fn deleting_closes_the_document_for_everyone() {
 }
 
 #[test]
-fn service_snapshots_direct_edits_even_after_restart() {
+fn direct_edits_are_saved_across_service_restarts() {
     let mut backend = Backend::with_nodes(3);
     let mut ana = connect(&backend, "Ana", "text", "plan");
     ana.insert(0, "one\n");

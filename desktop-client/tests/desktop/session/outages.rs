@@ -172,7 +172,7 @@ fn only_starred_and_recent_documents_open_offline() {
 }
 
 #[test]
-fn reopening_reports_conflict_between_move_and_offline_formula() {
+fn offline_formula_conflict_is_reported_on_reopen() {
     let mut backend = Backend::new();
     let mut ana = SessionClient::sheet(&backend, "Ana", "budget");
     ana.wait_saved();

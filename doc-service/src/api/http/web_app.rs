@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn serves_encoding_that_client_accepts() {
+    fn negotiates_content_encoding() {
         for (accepted, encoding) in [
             ("gzip, deflate, br, zstd", Some("br")),
             ("gzip;q=1.0, br;q=0", Some("gzip")),

@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_queries_delay_only_further_queries() {
+    fn slow_queries_do_not_delay_other_messages() {
         let now = Instant::now();
         let mut connection = ConnectionState::new(WRITER, None, now);
         let sends = |connection: &mut ConnectionState, message: Message<'_>| {
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn token_name_is_set_before_awareness_reaches_room() {
+    fn awareness_uses_name_from_token() {
         let (now, mut seen) = (Instant::now(), Vec::new());
         let ben = Identity { name: Some("Ben".into()), id: None };
         let state = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);

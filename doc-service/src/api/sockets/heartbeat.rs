@@ -47,7 +47,7 @@ impl HeartbeatMode {
     /// Writes a message, in chunks if it is large. The caller flushes.
     ///
     /// # Errors
-    /// The connection is gone.
+    /// The connection has closed.
     pub async fn feed(
         self,
         sink: &mut SplitSink<WebSocket, Message>,

@@ -332,7 +332,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn unfinished_large_message_eventually_loses_its_permit() {
+    async fn stalled_message_loses_its_permit() {
         let mut slow = Client::new(&large_message_permits(), "ana");
         // A ping in the middle of a message does not complete it.
         slow.incoming.mark_control_handled(4);
@@ -344,7 +344,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn slow_large_message_loses_its_permit_under_contention() {
+    async fn slow_sender_loses_permit_under_contention() {
         let places = PermitPool::new(2, 1);
         let [mut slow, mut steady, mut next] = ["ana", "ben", "cleo"].map(|name| Client::new(&places, name));
         let begun = [&mut slow, &mut steady, &mut next].map(|one| one.receive(LONG_MESSAGE_BYTES_MIN + 1));

@@ -248,7 +248,7 @@ async fn read(
     }
 }
 
-/// Waits for the room to answer a query. Returns the elapsed time, or `None` if the room is gone. Many
+/// Waits for the room to answer a query. Returns the elapsed time, or `None` if the room has closed. Many
 /// clients may query a large document at once, and this client would time out if it received nothing in the
 /// meantime.
 async fn query_room(member: &Membership, question: RoomQuery, outbox: &Outbox) -> Option<Duration> {
@@ -302,7 +302,7 @@ pub(super) async fn execute(
     Ok(())
 }
 
-/// Converts a read error into a close reason, or `None` if the connection is gone. `bytes_max` is the
+/// Converts a read error into a close reason, or `None` if the connection has closed. `bytes_max` is the
 /// socket's message size limit.
 pub fn read_error_reason(error: axum::Error, bytes_max: usize) -> Option<CloseReason> {
     match error.into_inner().downcast_ref::<tungstenite::Error>() {

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn subscriber_resumes_only_if_no_events_were_missed() {
+    fn resuming_requires_complete_event_history() {
         let mut recent = RecentEvents::new();
         let start = recent.last_id();
         recent.push(vec![0; FEED_KEPT_BYTES_MAX].into());

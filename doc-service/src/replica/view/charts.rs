@@ -179,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn web_client_receives_only_new_images_and_chart_deletions() {
+    fn chart_updates_are_incremental() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         let cells = [(at(0, 0), "Tea"), (at(0, 1), "3"), (at(1, 0), "Milk"), (at(1, 1), "4")];

@@ -38,7 +38,7 @@
 //! ## To the browser
 //!
 //! There is one message type, [`view_update::ViewUpdate`], containing only the changed fields. The service
-//! builds the next one after sending the last, so a slow web client gets the latest state rather than a
+//! builds the next one after sending the last, so a slow web client receives the latest state rather than a
 //! backlog.
 //!
 //! `done` is the number of the last action executed or rejected. `saved` is the number of the last one saved:

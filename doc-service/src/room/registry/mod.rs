@@ -45,12 +45,13 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Sends a request to the room, and waits while the room is busy. Returns false if the room is gone.
+    /// Sends a request to the room, and waits while the room is busy. Returns false if the room has closed.
     pub async fn request(&self, request: RoomRequest) -> bool {
         self.room.send(RoomMessage::Request(self.id, request)).await.is_ok()
     }
 
-    /// Queries the room and waits for the reply. Returns the processing time, or `None` if the room is gone.
+    /// Queries the room and waits for the reply. Returns the processing time, or `None` if the room has
+    /// closed.
     pub async fn query(&self, question: RoomQuery) -> Option<Duration> {
         let (reply, took) = oneshot::channel();
         self.room.send(RoomMessage::Ask(self.id, question, reply)).await.ok()?;
@@ -58,7 +59,7 @@ impl Membership {
     }
 
     /// Sends one chunk of a large message, and waits until the room is ready for the next. Returns false if
-    /// the room is gone.
+    /// the room has closed.
     pub async fn request_and_wait(&self, request: RoomRequest) -> bool {
         let (reply, reached) = oneshot::channel();
         self.request(request).await

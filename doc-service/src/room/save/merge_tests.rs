@@ -85,7 +85,7 @@ fn script_never_deletes_text_it_has_not_read() {
 }
 
 #[test]
-fn script_that_read_latest_snapshot_can_delete_and_replace() {
+fn up_to_date_script_can_delete_and_replace_text() {
     let snapshots = ["buy milk", "buy milk, bread and six eggs"];
     for text in ["buy milk, six eggs", "buy bread and six eggs", "something else", ""] {
         assert_eq!(Scenario::from_snapshots(&snapshots).set(text), text);
@@ -93,7 +93,7 @@ fn script_that_read_latest_snapshot_can_delete_and_replace() {
 }
 
 #[test]
-fn old_snapshot_is_merge_base_only_for_text_derived_from_it() {
+fn merges_against_the_snapshot_the_script_read() {
     let snapshots = ["# Plan\nWe meet on Monday.\n", "# Plan\nWe meet on Monday.\nBring tea.\n"];
     let later = |seconds| Scenario::from_snapshots(&snapshots).advance(seconds);
     assert_eq!(later(300).set("# Plan\nWe meet on Monday!\n"), "# Plan\nWe meet on Monday!\nBring tea.\n");

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn first_change_starts_timer_and_later_ones_do_not_reset_it() {
+    fn later_changes_do_not_reset_save_timer() {
         let start = Instant::now();
         let mut ticker = Ticker::new(EVERY, TickOrigin(start));
         assert!(!ticker.start(at(start, 10_000)), "nothing changed");

@@ -89,7 +89,7 @@ async fn edit_is_relayed_after_it_is_echoed() {
 }
 
 #[tokio::test]
-async fn only_new_part_of_offline_edits_is_published() {
+async fn offline_edits_are_deduplicated_before_publishing() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     let author = room.join(outbox, true).unwrap();
@@ -133,7 +133,7 @@ async fn save_ack_is_sent_only_to_the_author() {
 }
 
 #[tokio::test]
-async fn read_only_client_is_warned_once_when_it_sends_an_edit() {
+async fn read_only_client_is_warned_only_once() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     let reader = room.join(outbox.clone(), true).unwrap();
@@ -214,7 +214,7 @@ async fn new_connection_takes_over_presence_after_old_one_times_out() {
 }
 
 #[tokio::test]
-async fn only_last_caret_move_per_user_in_a_batch_is_relayed() {
+async fn caret_moves_are_coalesced_per_user() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     room.join(outbox.clone(), false).unwrap();
@@ -266,7 +266,7 @@ async fn lost_local_edit_is_relayed_on_log_read_or_timeout() {
 }
 
 #[tokio::test]
-async fn clients_match_document_when_edit_ids_collide() {
+async fn clients_converge_despite_edit_id_collision() {
     let (mut room, now) = room();
     let (ana, ben) = (Outbox::new(), Outbox::new());
     let author = room.join(ana, false).unwrap();
@@ -328,7 +328,7 @@ async fn edit_with_missing_dependency_triggers_log_read() {
 }
 
 #[tokio::test]
-async fn edit_is_considered_unlogged_only_if_missing_from_a_later_save() {
+async fn later_save_detects_unlogged_edit() {
     let (mut room, now) = room();
     let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| type_text(&ben, letter).update);
@@ -530,7 +530,7 @@ async fn edits_after_a_gap_are_not_counted_as_saved() {
 }
 
 #[tokio::test]
-async fn pending_channel_edit_is_relayed_only_once_it_applies() {
+async fn pending_edit_is_not_relayed_until_applied() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     let author = room.join(outbox.clone(), false).unwrap();

@@ -25,7 +25,7 @@ const DEBOUNCE_MS_MAX: u64 = 60_000;
 /// Request timeout.
 pub(super) const REQUEST_DEADLINE: Duration = Duration::from_secs(15);
 
-/// Duration of a service's exclusive claim on an entry, in milliseconds. The claim only needs to last for one
+/// Duration of a service's exclusive claim on an entry, in milliseconds. The claim only needs to cover one
 /// round trip.
 const CLAIM_MS: i64 = 5_000;
 
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn changes_are_debounced_up_to_a_limit_and_failures_are_retried() {
+    async fn webhooks_are_debounced_and_retried() {
         let folder = TestDir::new("webhooks");
         let node = TestNode::redis(folder.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();

@@ -39,7 +39,7 @@ impl Watcher {
 }
 
 #[tokio::test]
-async fn changes_reach_watchers_on_another_service() {
+async fn changes_reach_watchers_on_another_instance() {
     let (stage, admin) = stage(&[]);
     let other =
         service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));

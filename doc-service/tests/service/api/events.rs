@@ -54,7 +54,7 @@ pub(super) fn create(service: &Service, body: Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn text_events_are_delivered_across_services() {
+async fn text_events_are_delivered_across_instances() {
     let cluster = Cluster::ours(3, 0);
     let options = write_keys(cluster.dir().path());
     let options = options.each_ref().map(String::as_str);

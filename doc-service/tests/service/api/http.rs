@@ -101,7 +101,7 @@ fn title_can_be_any_single_line_within_limit() {
 }
 
 #[test]
-fn long_list_is_paginated_most_recent_first() {
+fn document_list_is_paginated_newest_first() {
     let stage = ServiceFixture::ours();
     let service = &stage.service;
     for number in 0..25 {
@@ -206,7 +206,7 @@ fn help_lists_all_endpoints() {
 }
 
 #[tokio::test]
-async fn unknown_query_is_rejected_everywhere_except_web_app() {
+async fn api_rejects_invalid_query_parameters() {
     let stage = ServiceFixture::on(Cluster::ours(1, 0), &[]);
     let ask = |line: &str| {
         let (method, path) = line.split_once(' ').unwrap();
@@ -253,7 +253,7 @@ async fn unknown_query_is_rejected_everywhere_except_web_app() {
 }
 
 #[test]
-fn document_set_via_redis_can_be_renamed_without_opening() {
+fn can_rename_document_created_via_redis() {
     let stage = ServiceFixture::ours();
     crate::support::resp::connect_to_owner(&stage.cluster, "loose").call(&["SET", "doc:{loose}", "words"]);
     let renamed = request(&stage.service, "PATCH", "/documents/loose", Some(json!({ "title": "Found" })));

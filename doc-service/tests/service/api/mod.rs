@@ -98,7 +98,7 @@ async fn written_values_are_attributed_to_the_api_client() {
 }
 
 #[test]
-fn concurrent_appends_across_services_keep_all_rows() {
+fn concurrent_appends_across_instances_keep_all_rows() {
     let stage = setup();
     let other = service_on(&stage.cluster, &[]);
     let addresses = [stage.address(), other.address()];
@@ -210,7 +210,7 @@ fn file_upload_replaces_spreadsheet() {
 }
 
 #[test]
-fn put_preserves_concurrent_edits_from_another_service() {
+fn put_preserves_edits_from_another_instance() {
     let stage = setup();
     let (one, other) = (&stage.service, service_on(&stage.cluster, &[]));
     put(one, "plan/content", "text/plain", "Monday: tea\nTuesday: cake\n");

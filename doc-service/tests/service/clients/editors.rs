@@ -79,7 +79,7 @@ fn rich_text_maps_and_arrays_appear_in_exports_and_snapshot() {
 }
 
 #[test]
-fn retaining_deleted_content_allows_viewing_old_snapshots() {
+fn keep_deleted_option_preserves_old_snapshots() {
     let mut stage = ServiceFixture::ours();
     let mut application = Yjs::run(&["applications.mjs", &stage.address()]);
     // This client connects before the document is created.

@@ -182,7 +182,7 @@ fn unopenable_document_does_not_block_others() {
 }
 
 #[tokio::test]
-async fn unauthenticated_client_cannot_send_long_names_or_messages() {
+async fn size_limits_apply_before_authentication() {
     let stage = setup();
     let address = stage.address();
     let mut name = Vec::new();
@@ -211,7 +211,7 @@ fn wait_stateless(provider: &mut Yjs, payloads: &[&str]) {
 }
 
 #[tokio::test]
-async fn stateless_messages_reach_only_other_providers_of_the_document() {
+async fn stateless_messages_are_scoped_to_their_document() {
     let stage = setup();
     let second =
         service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
@@ -267,7 +267,7 @@ fn stateless_messages_are_rate_and_size_limited() {
 }
 
 #[test]
-fn document_over_the_limit_is_rejected_until_another_closes() {
+fn open_documents_are_limited_per_connection() {
     let stage = setup();
     let writes = token_with_role("write");
     let mut ben = open(&stage, &writes, "Hello");
@@ -328,7 +328,7 @@ fn provider_refreshes_token_on_request_and_stays_connected() {
 }
 
 #[test]
-fn document_token_opens_subdocuments_but_not_foreign_guids() {
+fn token_grants_access_only_to_its_own_subdocuments() {
     let stage = setup();
     let writes = token(json!({ "document": "notes", "role": "write" }));
     let (mut ana, mut ben) = (open(&stage, &writes, ""), open(&stage, &writes, ""));

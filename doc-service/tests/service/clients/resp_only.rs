@@ -106,7 +106,7 @@ async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
 }
 
 #[tokio::test]
-async fn concurrent_typing_survives_script_write_across_restart() {
+async fn typing_survives_script_write_and_restart() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "20ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let (mut wire, mut words) = (connect_to_owner(&stage.cluster, "notes"), String::new());

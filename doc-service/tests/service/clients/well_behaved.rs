@@ -94,7 +94,7 @@ fn new_and_reconnecting_users_appear_immediately() {
 }
 
 #[tokio::test]
-async fn user_reappears_after_network_change_despite_stale_connection() {
+async fn user_reappears_after_network_change() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::start(&address, "people"), Yjs::join(&address, "people"));

@@ -60,7 +60,7 @@ fn suggestion_is_applied_once_and_only_by_a_writer() {
 }
 
 #[test]
-fn threads_track_pending_replies() {
+fn tracks_threads_awaiting_a_reply() {
     let (_stage, root) = stage(&[]);
     let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.add_member(name, "write"));
     let id = ana.create_text("Plan", "Bring tea.");

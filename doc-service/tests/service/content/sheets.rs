@@ -27,7 +27,7 @@ fn stage() -> ServiceFixture {
 }
 
 #[tokio::test]
-async fn web_clients_yjs_client_and_snapshot_agree_on_values() {
+async fn all_clients_agree_with_snapshot() {
     let stage = stage();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");

@@ -106,7 +106,7 @@ fn changes_are_attributed_and_can_be_reverted_per_link() {
 }
 
 #[test]
-fn reverting_a_user_keeps_text_they_deleted_and_restored() {
+fn revert_keeps_restored_text() {
     let (_stage, root) = stage(&[]);
     let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
     let named = root.name_version(&id, "First");

@@ -41,7 +41,7 @@ fn owner_of(stage: &ServiceFixture) -> usize {
 }
 
 #[tokio::test]
-async fn edits_reported_saved_on_full_disk_survive_restart() {
+async fn acknowledged_edits_survive_full_disk_and_restart() {
     let mut stage = ServiceFixture::ours();
     let mut ana = fill_disk(&stage).await;
     ana.receive_until(Instant::now() + Duration::from_secs(1)).await;

@@ -72,7 +72,7 @@ fn document(text: &str) -> Document {
 }
 
 #[tokio::test]
-async fn concurrently_written_state_is_merged_before_replacement() {
+async fn save_merges_concurrent_state_changes() {
     let cluster = Cluster::ours(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let another_saves = async {

@@ -60,7 +60,7 @@ async fn large_state_is_rewritten_only_when_necessary() {
 }
 
 #[tokio::test]
-async fn unlogged_edit_reaches_service_that_opened_document_later() {
+async fn unlogged_edit_reaches_late_joining_instance() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let edit = Message::Update(&append_text(&new_doc(), "not logged")).encode();
@@ -218,7 +218,7 @@ async fn idle_document_is_closed_and_reopens_intact() {
 }
 
 #[tokio::test]
-async fn log_from_crashed_service_is_saved_by_its_successor() {
+async fn new_instance_recovers_log_after_crash() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("left behind").await;
@@ -234,7 +234,7 @@ async fn log_from_crashed_service_is_saved_by_its_successor() {
 }
 
 #[tokio::test]
-async fn update_lost_on_channel_is_read_before_log_is_trimmed() {
+async fn missed_update_is_recovered_before_log_is_trimmed() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "300ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("heard ").await;
@@ -306,7 +306,7 @@ async fn out_of_order_edits_are_never_lost() {
 }
 
 #[tokio::test]
-async fn pending_edits_stay_in_log_until_missing_edit_arrives() {
+async fn edits_stay_in_log_until_dependencies_arrive() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "100ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let ghost = new_doc();

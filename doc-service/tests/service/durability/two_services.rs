@@ -7,7 +7,7 @@ use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
 use crate::support::ws::Ws;
 
 #[tokio::test]
-async fn only_one_service_saves_a_shared_document() {
+async fn only_one_instance_saves_a_shared_document() {
     let stage = ServiceFixture::on(Cluster::redis(3, 0), &["--save-every", "300ms"]);
     let mut second = service_on(&stage.cluster, &["--save-every", "300ms"]);
     let (mut ana, mut ben) =
@@ -29,7 +29,7 @@ async fn only_one_service_saves_a_shared_document() {
 }
 
 #[tokio::test]
-async fn stale_service_merges_before_saving() {
+async fn stale_instance_merges_before_saving() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "300ms"]);
     let second = service_on(&stage.cluster, &["--save-every", "300ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
@@ -58,7 +58,7 @@ async fn stale_service_merges_before_saving() {
 }
 
 #[tokio::test]
-async fn second_service_takes_over_saving_after_a_crash() {
+async fn second_instance_takes_over_after_a_crash() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "300ms"]);
     let second = service_on(&stage.cluster, &["--save-every", "300ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;

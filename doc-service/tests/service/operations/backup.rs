@@ -91,7 +91,7 @@ fn backup_taken_under_load_can_be_restored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn restore_updates_open_tabs_but_does_not_regrant_access() {
+async fn restore_updates_open_tabs_and_preserves_revocations() {
     let (stage, root) = stage(&[]);
     let (ben, file) =
         (root.add_member("Ben", "write"), stage.cluster.dir().path().join("all.zip").display().to_string());
@@ -115,7 +115,7 @@ async fn restore_updates_open_tabs_but_does_not_regrant_access() {
 }
 
 #[test]
-fn lost_member_removal_is_reapplied_at_startup() {
+fn removed_member_stays_removed_after_rollback() {
     let (mut stage, root) = stage(&[]);
     let ben = root.add_member("Ben", "admin");
     let mut wire = stage.cluster.node(stage.cluster.owner_of("docs:members")).wire();

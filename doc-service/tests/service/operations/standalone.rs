@@ -78,7 +78,7 @@ async fn node_restarts_after_write_failure_once_space_is_free() {
 }
 
 #[test]
-fn data_directory_and_files_are_accessible_only_by_owner() {
+fn data_directory_is_private() {
     let folder = TestDir::new("alone");
     // The directories were created manually and are world-readable.
     let data = folder.path().join("data");

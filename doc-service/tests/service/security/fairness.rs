@@ -157,7 +157,7 @@ fn memory_and_logging_are_capped_for_anonymous_clients() {
 }
 
 #[tokio::test]
-async fn anonymous_clients_cannot_exhaust_low_open_file_limit() {
+async fn anonymous_clients_cannot_exhaust_file_descriptors() {
     let cluster = Cluster::ours(1, 0);
     let (service, address) = start_after("ulimit -n 256", &cluster);
     assert!(service.log().contains("allows only 144 connections"));

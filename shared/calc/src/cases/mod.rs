@@ -117,7 +117,7 @@ fn common_formulas_return_correct_value_or_error() {
 }
 
 #[test]
-fn known_engine_bugs_yield_correct_value_or_error() {
+fn known_engine_bugs_are_handled() {
     check(include_str!("found.tsv"), 705);
 }
 

@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_on_large_ranges_share_one_limit() {
+    fn large_range_rules_share_a_budget() {
         use shared::limits::SHEET_REPEATED_CELLS_MAX;
         let mut document = SheetDocument::new(1).unwrap();
         let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();

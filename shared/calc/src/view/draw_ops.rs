@@ -1,5 +1,5 @@
 //! Drawing primitives for printed pages and text boxes: rectangles, text lines and images. The desktop app
-//! draws them natively, and the web app gets SVG.
+//! draws them natively, and the web app receives SVG.
 
 use std::fmt::Write;
 use std::sync::Arc;

@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn symbol_font_check_mark_renders_without_the_font() {
+    fn check_mark_renders_without_symbol_font() {
         let mut document = SheetDocument::new(1).unwrap();
         document.type_into(FIRST_SHEET, Position::default(), "üû").unwrap();
         let font = rustidocs_sheet::StyleChange::Font(Some("Wingdings".into()));

@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn sort_preserves_header_rows_and_formula_meaning() {
+    fn sort_preserves_headers_and_formulas() {
         let [mut document, _] = two_replicas(&[
             "Name\tPrice\tTimes\tSum\tTotal so far",
             "tea\t3\t1\t\t",
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn edit_concurrent_with_sort_stays_in_its_row() {
+    fn edit_follows_its_row_during_concurrent_sort() {
         let mut both = two_replicas(&["Name\tAge", "Cem\t30", "Ana\t20", "Ben\t25"]);
         sort(&mut both[0], "A1", &[(0, false)]);
         both[1].type_into(FIRST_SHEET, at("B2"), "31").unwrap();

@@ -58,7 +58,7 @@ fn merge(txn: &mut TransactionMut<'_>, updates: Vec<Update>) -> Result<(), Engin
     for update in updates {
         txn.apply_update(update).map_err(|_| EnginePanic)?;
     }
-    // The engine only gets updates that are ready to apply, so nothing can be pending.
+    // The engine only receives updates that are ready to apply, so nothing can be pending.
     if txn.has_missing_updates() { Err(EnginePanic) } else { Ok(()) }
 }
 

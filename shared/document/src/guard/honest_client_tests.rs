@@ -225,7 +225,7 @@ proptest! {
 /// The worst case in legitimate use: two users repeatedly insert at the head of a list without receiving each
 /// other's edits.
 #[test]
-fn merges_a_thousand_offline_inserts_at_the_same_position() {
+fn merges_many_offline_inserts_at_same_position() {
     let people = [HonestClient::new(1), HonestClient::new(2)];
     for person in &people {
         for _ in 0..1_000 {

@@ -91,7 +91,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     #[test]
-    fn order_matches_merge_engine_for_any_arrival_order(
+    fn ordering_always_matches_merge_engine(
         inserts in inserts(14),
         turns in proptest::collection::vec(any::<Index>(), 14),
     ) {
@@ -177,7 +177,7 @@ fn consecutive_keystrokes_share_one_span() {
 }
 
 #[test]
-fn inserts_at_one_position_never_exhaust_labels() {
+fn repeated_inserts_never_exhaust_labels() {
     let mut order = Order::default();
     let first = Id { client: 1, clock: 0 };
     add_entry(&mut order, &entry(1, 0, None, None)).unwrap();

@@ -110,7 +110,7 @@ fn duplicate_edit_is_reported_as_known() {
 }
 
 #[test]
-fn new_part_of_an_update_is_a_standalone_update() {
+fn deduplicated_update_is_self_contained() {
     let ana = client(1);
     let (mut document, mut other) =
         (Document::new(DocumentKind::Text, 9), Document::new(DocumentKind::Text, 8));
@@ -205,7 +205,7 @@ fn discards_blocks_with_foreign_neighbor_or_invalid_parent() {
 }
 
 #[test]
-fn values_embedded_in_text_have_length_one_and_round_trip() {
+fn embedded_values_round_trip() {
     let ana = client(1);
     let (mut document, mut window) =
         (Document::new(DocumentKind::Text, 9), crate::TextDocument::new(8).unwrap());
@@ -268,7 +268,7 @@ fn misplaced_edit_is_rejected_or_sanitized() {
 }
 
 #[test]
-fn discards_types_nested_too_deeply_across_updates() {
+fn nesting_limit_applies_across_updates() {
     let mut document = Document::new(DocumentKind::Text, 9);
     let first = CraftedUpdate::blocks(1, 1, 0).byte(0x07).numbers(&[1]).text("deep").byte(0).finish();
     assert_eq!(document.apply(&first), Ok(ApplyOutcome::New));

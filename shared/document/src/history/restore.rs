@@ -12,7 +12,7 @@ use crate::update::UpdateValidationError;
 use crate::update::parser::{Id, Parent};
 
 /// Returns the update that makes `current` match `earlier`. Both are complete text documents. The first new
-/// edit gets the id `first`. The root `except` is left untouched.
+/// edit has the id `first`. The root `except` is left untouched.
 ///
 /// # Errors
 ///

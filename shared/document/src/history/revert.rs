@@ -13,7 +13,7 @@ struct Reverter<'t, 'l, 'a> {
     them: EditOrigin,
 }
 
-/// Returns the update that reverts the edits by `them`. Its first edit gets the id `first`.
+/// Returns the update that reverts the edits by `them`. Its first edit has the id `first`.
 pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Vec<u8> {
     let (reverting, mut writer) = (Reverter { trace, them }, UpdateWriter::new(first));
     // Each retained type, and whether this author created it.

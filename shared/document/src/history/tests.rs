@@ -139,7 +139,7 @@ fn restores_documents_from_real_editors() {
 
 proptest! {
     #[test]
-    fn rich_text_restore_keeps_offline_edits_in_retained_paragraph(
+    fn rich_text_restore_preserves_offline_edits(
         steps in prop::collection::vec((0..5, 1..6u32), 2..20),
     ) {
         let (mut document, mut first, mut earlier) = (Document::new(DocumentKind::Text, 7), None, Vec::new());

@@ -262,7 +262,7 @@ fn text_that_looks_like_markdown_is_escaped() {
 
 /// Writes random text in every block type. `editors.mjs` parses it back with markdown-it.
 #[test]
-fn markdown_from_random_text_has_no_raw_angle_brackets() {
+fn markdown_output_escapes_angle_brackets() {
     let bits = [
         "a", "é", "1", "1.", " ", " ", "  ", "\t", "\n", "\r", "\u{a0}", "*", "_", "~", "`", "\\", "|", "#",
         "-", "+", "=", ">", "<b>", "[", "]:", "(", ")", "!", "&amp;", ":", "🍵", "“",
@@ -335,7 +335,7 @@ fn max_nesting_uses_at_most_half_the_stack() {
 }
 
 #[test]
-fn repetition_of_long_marks_is_limited() {
+fn large_marks_do_not_inflate_output() {
     let href = "a".repeat(100_000);
     let mut items = vec![NewChild::Format("link--AbCd+/12".into(), json!({ "href": href }))];
     for _ in 0..5_000 {

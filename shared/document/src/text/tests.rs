@@ -54,7 +54,7 @@ fn undo_reverts_only_local_edits() {
 }
 
 #[test]
-fn edits_half_a_second_apart_are_undone_separately() {
+fn pause_starts_a_new_undo_step() {
     let mut text = new_replicas(1).remove(0);
     text.splice(0, 0, "a", 1_000).unwrap();
     text.splice(1, 0, "b", 1_100).unwrap();

@@ -42,7 +42,7 @@ fn small_update_yields_one_chunk() {
 }
 
 #[test]
-fn long_paste_splits_at_char_boundaries_and_applies_in_order() {
+fn large_paste_is_split_at_char_boundaries() {
     let ana = doc(1);
     let content = ana.get_or_insert_text("content");
     content.push(&mut ana.transact_mut(), "[]");
@@ -79,7 +79,7 @@ proptest! {
 
     /// Three users type, delete and format, syncing occasionally.
     #[test]
-    fn ordered_chunks_reproduce_update_without_buffering(
+    fn chunks_apply_in_order_without_buffering(
         steps in proptest::collection::vec((0..3usize, 0..6u8, any::<u32>(), "[a-z🙂]{1,90}"), 1..80),
         bytes_max in 150..600usize,
     ) {

@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn single_character_blocks_use_far_more_memory_than_pasted_text() {
+    fn fragmented_text_uses_more_memory() {
         let [mut pasted, mut scattered] = [1, 2].map(|client| TextDocument::new(client).unwrap());
         pasted.splice(0, 0, &"x".repeat(1_000), 0).unwrap();
         (0..1_000).for_each(|_| drop(scattered.splice(0, 0, "x", 0).unwrap()));

@@ -30,7 +30,7 @@ fn quote_never_resolves_to_different_text() {
 }
 
 #[test]
-fn peers_resolve_anchor_after_nearby_typing_and_undo() {
+fn anchor_survives_nearby_typing_and_undo() {
     let (mut ana, mut ben) = (TextDocument::new(1).unwrap(), TextDocument::new(2).unwrap());
     ben.apply(&[&ana.splice(0, 0, "on Monday", 0).unwrap().unwrap()]);
     let anchor = Locator::new(&ben).anchor(3..9).unwrap();

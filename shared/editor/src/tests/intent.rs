@@ -102,7 +102,7 @@ fn play_all<'a>(pairs: impl Iterator<Item = [&'a str; 2]>) {
 }
 
 #[test]
-fn running_total_in_a_deleted_row_causes_no_move_conflict() {
+fn deleted_running_total_does_not_conflict_with_move() {
     rounds_from(1140).next().unwrap().play(["choices", "move"]);
 }
 
@@ -113,7 +113,7 @@ fn concurrent_structural_edits_preserve_records_and_totals() {
 }
 
 #[test]
-fn every_command_can_run_concurrently_with_the_others() {
+fn all_commands_can_run_concurrently() {
     let names = command_names();
     let others = cases(vec!["sort".to_owned(), "append_rows".to_owned()], names.clone());
     play_all(names.iter().flat_map(|one| others.iter().map(|other| [&one[..], &other[..]])));

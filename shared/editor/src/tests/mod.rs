@@ -57,7 +57,7 @@ fn at(address: &str) -> Position {
 }
 
 #[test]
-fn ids_follow_cells_and_addresses_refer_to_positions() {
+fn ids_track_cells_while_addresses_stay_fixed() {
     let mut fixture = Fixture::with_rows("a\nb\nc");
     let by_id = json!({"do": "type", "sheet": "s0", "at": ["r1", 0], "text": "id"});
     fixture.run(json!({"do": "insert", "range": "1:3", "axis": "rows"})).unwrap();

@@ -74,7 +74,7 @@ fn escape_markup(text: &str) -> String {
     quick_xml::escape::escape(text.replace(is_forbidden, "")).into_owned()
 }
 
-/// Returns a URL's scheme. Anything before a colon counts, because browsers skip spaces and control
+/// Returns a URL's scheme. Anything before a colon qualifies, because browsers skip spaces and control
 /// characters there.
 fn scheme(address: &str) -> Option<&str> {
     Some(address.split(['/', '?', '#']).next()?.split_once(':')?.0)

@@ -73,7 +73,7 @@ const PIECE_BYTES_MAX: usize = 8_224;
 /// A record's type and payload.
 pub(super) type Record<'r> = (usize, Cow<'r, [u8]>);
 
-/// Returns a stream's records, merging long records with their continuations. The exception is a `CONTINUE`
+/// Returns a stream's records, merging large records with their continuations. The exception is a `CONTINUE`
 /// record that follows an object, its text or its chart: it belongs to the sheet's drawing and is returned
 /// separately.
 pub(super) fn records(stream: &[u8]) -> impl Iterator<Item = Record<'_>> {

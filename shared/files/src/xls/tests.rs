@@ -174,7 +174,7 @@ fn name_that_collides_with_a_cell_address_is_prefixed() {
 }
 
 #[test]
-fn drawing_continues_after_an_object_and_its_text() {
+fn continue_records_are_grouped_correctly() {
     use super::records::{CONTINUE, OBJ, TXO, records};
     let record = |kind: usize| [&[kind as u8, (kind >> 8) as u8, 18, 0][..], &[1; 18]].concat();
     let stream = [OBJ, CONTINUE, TXO, CONTINUE, CONTINUE, CONTINUE].map(record).concat();
@@ -183,7 +183,7 @@ fn drawing_continues_after_an_object_and_its_text() {
 }
 
 #[test]
-fn drawing_is_hidden_only_by_a_valid_hidden_flag() {
+fn invalid_hidden_flag_is_ignored() {
     let is_hidden = |flags: u32| {
         let (mut drawings, mut parts) =
             (super::drawings::Drawings::default(), super::PackageBuilder::default());

@@ -230,7 +230,7 @@ fn appearance(text: &str) -> Result<Appearance, String> {
         for word in content.split_whitespace() {
             let mut set = |name, value: String| {
                 let values: &mut BTreeSet<_> = words.entry((word.to_owned(), name)).or_default();
-                // Only the innermost block counts.
+                // Only the innermost block is considered.
                 values.retain(|_| name != "block");
                 values.replace(value)
             };
@@ -429,7 +429,7 @@ fn every_command_pair_preserves_intent() {
 }
 
 #[test]
-fn table_commands_keep_every_entry_in_its_row_and_column() {
+fn table_commands_keep_cells_aligned() {
     let mut names = command_names();
     names.retain(|it| {
         is_cut(it)

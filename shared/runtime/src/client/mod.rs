@@ -3,7 +3,7 @@
 //! Calls from all tasks are pipelined over one connection per node. A call follows `MOVED` and `ASK`, and
 //! retries with backoff after `TRYAGAIN`, `CLUSTERDOWN`, `LOADING` and lost connections, until its deadline.
 //!
-//! If a reply is lost, the command is only resent if it is idempotent. Otherwise the caller gets
+//! If a reply is lost, the command is only resent if it is idempotent. Otherwise the caller receives
 //! [`ClientError::Unknown`]. Subscriptions survive reconnects and slot migrations, and report when messages
 //! may have been missed.
 //!

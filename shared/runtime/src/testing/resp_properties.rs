@@ -18,7 +18,7 @@ pub fn check_chunked_requests(bytes: &[u8], cuts: &[usize]) {
     let whole = requests(bytes, &[]);
     let pieces = requests(bytes, cuts);
     assert_eq!(whole.0, pieces.0, "{}", bytes.escape_ascii());
-    // For a long request, chunked parsing may detect an error later, but the results must otherwise be
+    // For a large request, chunked parsing may detect an error later, but the results must otherwise be
     // identical.
     assert!(pieces.1.is_none() || pieces.1 == whole.1, "{:?} {:?}", whole.1, pieces.1);
 }

@@ -11,7 +11,7 @@ use std::sync::Once;
 
 /// Maximum number of reads and writes recorded per thread.
 const ENTRIES_MAX: usize = 8;
-/// Longer reads and writes are truncated.
+/// Larger reads and writes are truncated.
 const ENTRY_BYTES_MAX: usize = 1_500;
 
 struct Entry {

@@ -177,7 +177,7 @@ fn times_out_on_paused_server_and_reconnects() {
 }
 
 #[test]
-fn abandoned_long_reply_does_not_stall_other_calls() {
+fn abandoning_a_large_reply_does_not_stall_other_calls() {
     let folder = TestDir::new("alone");
     let node = TestNode::redis(folder.path(), &[]);
     run(async {
@@ -219,7 +219,7 @@ fn half_migrated_slot_is_served_by_both_nodes() {
         assert_eq!(wires[0].call(&["EXISTS", "{notes}stays", "{notes}stays"]).as_int(), Some(2));
         assert_eq!(wires[0].call(&["GET", "{notes}new"]).as_error().map(|error| error.code()), Some("ASK"));
 
-        // A command with keys on both nodes gets TRYAGAIN until the migration finishes.
+        // A command with keys on both nodes receives TRYAGAIN until the migration finishes.
         let both = tokio::spawn({
             let client = client.clone();
             async move { client.call(Command::new("MGET").key("{notes}stays").key("{notes}new")).await }

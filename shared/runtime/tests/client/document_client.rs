@@ -80,7 +80,7 @@ fn readers_catch_up_from_state_and_trimmed_log() {
 }
 
 #[test]
-fn multi_page_log_is_read_completely_during_trimming() {
+fn paginated_read_survives_concurrent_trimming() {
     let folder = TestDir::new("alone");
     let node = TestNode::redis(folder.path(), &[]);
     run(async {
@@ -167,7 +167,7 @@ fn save_confirmation_waits_for_a_replica() {
 }
 
 #[test]
-fn edits_lost_by_killed_primary_are_republished() {
+fn edits_lost_in_a_crash_are_republished() {
     // Without an append-only log, a restarted primary loses everything.
     let mut cluster = Cluster::with_options(ServerBinary::Redis, 3, 1, &[]);
     run(async {

@@ -25,7 +25,7 @@ async fn spublish(client: &Client, channel: &str, payload: &str) -> Value {
 }
 
 #[test]
-fn sharded_plain_and_pattern_subscriptions_receive_messages() {
+fn all_subscription_types_receive_messages() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;

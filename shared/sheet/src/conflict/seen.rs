@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn includes_earlier_writes_but_not_later_ones() {
+    fn token_covers_only_earlier_writes() {
         for replicas in [3, 40] {
             let seen = SeenToken::from(String::from(SeenToken::from_latest(
                 &(1..=replicas).map(|it| (it, it)).collect(),

@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn sum_includes_remotely_inserted_row_after_undoing_sort() {
+    fn undoing_sort_keeps_remote_insert_in_sum() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
         document.set_author(AuthorId(1));
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn remote_sum_covers_all_rows_after_undoing_sort() {
+    fn undoing_sort_preserves_remote_sum() {
         let mut document = table();
         let (ana, ben) = (AuthorId(1), AuthorId(2));
         document.set_author(ana);

@@ -16,7 +16,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if too many cells would change or their text gets too long,
+    /// [`EditError::TooLarge`] if too many cells would change or their text becomes too long,
     /// [`EditError::Formula`] if a formula becomes invalid. Also fails if the sheet does not exist or the
     /// document is broken.
     pub fn replace(&mut self, sheet: &str, replacement: &Replacement) -> Result<SheetEdit, EditError> {

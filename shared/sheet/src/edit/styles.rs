@@ -21,7 +21,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
-    /// many cells or a style gets too long. Also fails if the sheet does not exist or the document is broken.
+    /// many cells or a style grows too large. Also fails if the sheet does not exist or the document is
+    /// broken.
     pub fn restyle(
         &mut self,
         sheet: &str,

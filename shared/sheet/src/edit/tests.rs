@@ -133,7 +133,7 @@ fn reentering_the_same_text_is_a_no_op() {
 }
 
 #[test]
-fn paste_tiles_cell_or_block_across_selection() {
+fn paste_repeats_to_fill_selection() {
     let mut fixture = Fixture::new();
     fixture.enter("A1", "=B1*2");
     let copied = fixture.document.copy(FIRST_SHEET, range("A1", "A1")).unwrap();
@@ -154,7 +154,7 @@ fn paste_tiles_cell_or_block_across_selection() {
 }
 
 #[test]
-fn copied_formula_survives_row_insert_or_sort_before_paste() {
+fn copied_formula_survives_insert_or_sort() {
     let mut fixture = Fixture::new();
     for (cell, text) in [("A1", "2"), ("A2", "1"), ("B5", "=$A$1+A5")] {
         fixture.enter(cell, text);
@@ -218,7 +218,7 @@ fn references_follow_cut_cells() {
 }
 
 #[test]
-fn cut_cells_move_across_sheets_and_onto_overlapping_range() {
+fn cut_and_paste_handles_other_sheets_and_overlaps() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [("A1", "=A2+C1"), ("A2", "3"), ("C1", "=A1+A2")] {
@@ -306,7 +306,7 @@ fn references_follow_moved_column_including_empty_cells() {
 }
 
 #[test]
-fn exact_numbers_paste_unscaled_into_percent_cells() {
+fn pasting_into_percent_cells_does_not_rescale_numbers() {
     let mut fixture = Fixture::new();
     for cell in ["A1", "A2", "A3", "A4"] {
         fixture.enter(cell, "10%");
@@ -324,7 +324,7 @@ fn exact_numbers_paste_unscaled_into_percent_cells() {
 }
 
 #[test]
-fn cost_of_styling_to_last_row_scales_with_rows_above() {
+fn styling_to_end_of_sheet_produces_small_update() {
     let mut fixture = Fixture::new();
     let all = CellRange { last_row: SHEET_ROWS_MAX - 1, last_col: SHEET_COLS_MAX - 1, ..range("A1", "A1") };
     let column = CellRange { last_row: SHEET_ROWS_MAX - 1, ..range("B1", "B1") };
@@ -532,7 +532,7 @@ fn paste_and_fill_extend_totals_and_undo_reverts_them() {
 }
 
 #[test]
-fn total_row_drops_column_formulas() {
+fn total_row_does_not_inherit_column_formulas() {
     let mut fixture = costs("");
     add_chart_and_table(&mut fixture, "C4");
     for (cell, text) in [("C2", "=B2*2"), ("A5", "Total"), ("B5", "=SUM(B2:B4)")] {

@@ -228,7 +228,7 @@ fn non_numeric_or_lossy_input_remains_text() {
 }
 
 #[test]
-fn column_notation_is_inferred_from_an_unambiguous_amount() {
+fn infers_number_notation_from_column() {
     let numbers = |texts: &[&str]| -> Vec<f64> {
         let typed = CellInput::parse_all(texts, &context("en_US")).into_iter();
         typed.map(|typed| if let CellInput::Number(number, _) = typed { number } else { f64::NAN }).collect()
@@ -280,7 +280,7 @@ fn arbitrary_input() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn parsed_input_round_trips_through_edit_text(text in arbitrary_input(), country in 0..COUNTRIES.len()) {
+    fn input_round_trips_through_cell_editor(text in arbitrary_input(), country in 0..COUNTRIES.len()) {
         let context = context(COUNTRIES[country]);
         let (first, format) = match CellInput::parse(&text, &context) {
             CellInput::Number(number, format) => (number, format),

@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn rounds_half_away_from_zero_on_displayed_digits() {
+    fn rounds_half_away_from_zero() {
         for (number, places, rounded) in [
             (2.5, 0, "3"),
             (0.5, 0, "1"),

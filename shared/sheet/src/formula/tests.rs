@@ -128,7 +128,7 @@ proptest! {
     }
 
     #[test]
-    fn shift_and_inverse_shift_cancel_out(row in 10..50usize, col in 5..20usize, rows in -9..9isize, cols in -4..4isize) {
+    fn shifting_is_reversible(row in 10..50usize, col in 5..20usize, rows in -9..9isize, cols in -4..4isize) {
         let formula = format!("=SUM({}:$C$3)+1", crate::grid::address::cell_name(row, col));
         let there = shift(&formula, rows, cols).unwrap();
         prop_assert_eq!(shift(&there, -rows, -cols).unwrap(), formula);

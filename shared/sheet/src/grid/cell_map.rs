@@ -192,7 +192,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn matches_plain_map_and_clones_are_independent(
+        fn behaves_like_a_standard_map(
             edits in proptest::collection::vec((0..200u32, 0..3u32, proptest::option::of(any::<u8>())), 0..300),
             copied_after in 0..300usize,
         ) {

@@ -507,7 +507,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn incremental_insert_matches_full_reread(
+        fn incremental_insert_matches_full_rebuild(
             numbers in proptest::collection::vec(0..9u32, 0..12),
             places in proptest::collection::vec(any::<proptest::sample::Index>(), 1..6),
         ) {

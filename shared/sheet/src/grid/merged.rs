@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn first_of_overlapping_merges_wins() {
+    fn overlapping_merges_are_discarded() {
         let all = [
             range("D4", "E5"),
             range("B2", "C9"),

@@ -112,7 +112,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_sorts_only_permute_the_sorted_rows(
+        fn sort_leaves_other_rows_in_place(
             sorts in vec((vec(0..9u32, 0..12), vec(0..9u32, 0..12)), 1..5),
         ) {
             let mut current = Permutation::default();

@@ -203,7 +203,7 @@ impl SortLog {
         LogEntry { time, after, slots, ..LogEntry::default() }
     }
 
-    /// Returns a single sort that can replace all entries, if the log has grown long.
+    /// Returns a single sort that can replace all entries, if the log has grown large.
     pub(crate) fn checkpoint(&self) -> Option<LogEntry> {
         // Only a third-party client could have exhausted the timestamps.
         let time = Some(self.time().saturating_add(1)).filter(|time| *time < u32::MAX);

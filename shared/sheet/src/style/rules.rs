@@ -402,7 +402,7 @@ impl StoredRule {
         self.rule.values.iter().map(text).collect()
     }
 
-    /// Returns the rule's formula, if any. In a long range, cells far beyond the last non-empty cell are
+    /// Returns the rule's formula, if any. In a large range, cells far beyond the last non-empty cell are
     /// skipped.
     pub fn formula(&self, sheet: &Sheet) -> Option<RuleFormula> {
         let (kept, range) = (self.rule.formula()?, self.range);

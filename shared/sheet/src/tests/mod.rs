@@ -135,7 +135,7 @@ fn remote_input_is_reported_as_changed_cells() {
 }
 
 #[test]
-fn concurrent_creators_share_the_first_sheet() {
+fn concurrent_creation_yields_one_sheet() {
     let mut all = new_replicas(2);
     all[0].type_into(FIRST_SHEET, at(0, 0), "ana").unwrap();
     all[1].type_into(FIRST_SHEET, at(0, 1), "ben").unwrap();
@@ -289,7 +289,7 @@ fn deleting_and_hiding_produce_small_updates() {
 }
 
 #[test]
-fn row_moved_concurrently_by_two_users_appears_once() {
+fn concurrent_moves_do_not_duplicate_row() {
     let mut all = new_replicas(3);
     all[0].type_into(FIRST_SHEET, at(5, 0), "moved").unwrap();
     sync_all(&mut all);

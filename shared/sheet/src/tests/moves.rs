@@ -71,7 +71,7 @@ fn broken_range_is_reported_until_resolved() {
 }
 
 #[test]
-fn undoing_a_move_conflicts_with_later_range() {
+fn undoing_a_move_reports_broken_range() {
     let mut all = users_with("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap();
     sync_all(&mut all);
@@ -157,7 +157,7 @@ fn row_move_preserves_rolling_sums_and_closing_balance() {
 }
 
 #[test]
-fn row_moved_repeatedly_creates_only_one_conflict() {
+fn repeated_moves_create_only_one_conflict() {
     for keep in [ConflictSide::Lost, ConflictSide::Current] {
         let mut all = users_with("1\n2\n3\n4");
         (0..2).for_each(|row| _ = all[0].move_dimension(FIRST_SHEET, Axis::Row, row, 1, row + 2).unwrap());

@@ -27,7 +27,7 @@ fn sort(user: &mut SheetDocument, last_col: usize, order: [usize; 3]) -> SheetEd
 }
 
 #[test]
-fn sort_does_not_move_adjacent_cells_during_concurrent_edits() {
+fn sort_leaves_adjacent_cells_in_place() {
     let mut all = users_with("c\tx\na\ty\nb\tz");
     sort(&mut all[0], 0, [1, 2, 0]);
     all[1]
@@ -39,7 +39,7 @@ fn sort_does_not_move_adjacent_cells_during_concurrent_edits() {
 }
 
 #[test]
-fn references_keep_their_address_through_two_concurrent_sorts() {
+fn concurrent_sorts_do_not_change_references() {
     let mut all = users_with("3\t=A1/$A$1\n1\t=A2/$A$1\n2\t=A3/$A$1\n=A1+A2");
     let first = sort(&mut all[0], 1, [1, 2, 0]);
     sort(&mut all[1], 1, [0, 2, 1]);
@@ -108,7 +108,7 @@ fn references_follow_cut_cells_after_a_sort() {
 }
 
 #[test]
-fn running_totals_and_moving_averages_do_not_grow_with_a_table() {
+fn table_growth_does_not_extend_rolling_ranges() {
     let mut all = users_with("a\tb\tc\n1\t=SUM(A$2:A2)\t=AVERAGE(A1:A2)\n2\t=SUM(A$2:A3)\t=AVERAGE(A2:A3)");
     all[0].create_table(FIRST_SHEET, range(0, 0, 2, 2)).unwrap();
     all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
@@ -140,7 +140,7 @@ fn users_with_table(rows: &str) -> Vec<SheetDocument> {
 }
 
 #[test]
-fn formula_added_to_a_table_does_not_reference_its_own_row() {
+fn new_table_formula_excludes_its_own_row() {
     let mut all = users_with_table("a\tb\n1\t1\n2\t2");
     all[0]
         .type_all(FIRST_SHEET, &[(at(3, 0), "3"), (at(3, 1), "=COUNTIF(A2:A3,A4)/SUM($A$2:$A$3)")])
@@ -153,7 +153,7 @@ fn formula_added_to_a_table_does_not_reference_its_own_row() {
 }
 
 #[test]
-fn ranges_in_a_formula_stay_equal_in_height() {
+fn formula_ranges_keep_matching_heights() {
     let mut all =
         users_with_table("a\tb\t\t=SUMPRODUCT(A2:A3,F2:F3)\n1\t1\t\t=SUMPRODUCT(A2:A3,B2:B3)\n2\t2");
     all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
@@ -161,7 +161,7 @@ fn ranges_in_a_formula_stay_equal_in_height() {
 }
 
 #[test]
-fn moved_table_does_not_extend_to_its_deleted_last_row() {
+fn moved_table_excludes_deleted_row() {
     let user = &mut users_with_table("a\tb\n1\t1\n2\t2")[0];
     user.insert_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
     user.type_into(FIRST_SHEET, at(8, 0), "3").unwrap();
@@ -171,7 +171,7 @@ fn moved_table_does_not_extend_to_its_deleted_last_row() {
 }
 
 #[test]
-fn undoing_a_narrow_and_a_wide_sort_restores_the_formulas() {
+fn undoing_overlapping_sorts_restores_formulas() {
     let mut all = users_with("3\t=A1\n1\t=A2\n2\t=A3");
     for last_col in [1, 0] {
         sort(&mut all[0], last_col, [1, 2, 0]);
@@ -181,7 +181,7 @@ fn undoing_a_narrow_and_a_wide_sort_restores_the_formulas() {
 }
 
 #[test]
-fn undoing_a_checkpoint_restores_other_users_sorts() {
+fn undoing_a_checkpoint_restores_remote_sorts() {
     let mut all = users_with("a\nb\nc");
     (0..32).for_each(|_| _ = sort(&mut all[1], 0, [1, 2, 0]));
     let before = column(&mut all, 0);
@@ -192,7 +192,7 @@ fn undoing_a_checkpoint_restores_other_users_sorts() {
 }
 
 #[test]
-fn running_balance_still_reads_row_above_after_sort() {
+fn running_balance_survives_sort() {
     let mut all = users_with("\t100\n3\t=B1+A2\n1\t=B2+A3\n2\t=B3+A4");
     all[0].sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[2, 3, 1]).unwrap();
     assert_eq!([0, 1].map(|col| column(&mut all, col)), [",1,2,3", "100,=B1+A2,=B2+A3,=B3+A4"]);
@@ -220,7 +220,7 @@ fn rule_formula_survives_sort_and_grows_with_its_table() {
 }
 
 #[test]
-fn empty_row_does_not_reset_concurrently_sorted_balance() {
+fn sorted_balance_carries_across_empty_rows() {
     let mut all = users_with("\t100\n3\n1");
     all[0].sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
     all[1].type_all(FIRST_SHEET, &[(at(1, 1), "=B1+A2"), (at(2, 1), "=B2+A3")]).unwrap();

@@ -100,12 +100,12 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(10, 200), ..ProptestConfig::default() })]
 
     #[test]
-    fn two_node_shards_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+    fn two_node_shards_preserve_committed_writes(seed: u64, troubles in disruptions()) {
         assert_survives(1, seed, &troubles);
     }
 
     #[test]
-    fn three_node_shards_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+    fn three_node_shards_preserve_committed_writes(seed: u64, troubles in disruptions()) {
         assert_survives(2, seed, &troubles);
     }
 }
@@ -115,7 +115,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(4, 80), ..ProptestConfig::default() })]
 
     #[test]
-    fn five_shard_cluster_loses_no_saved_writes(seed: u64, troubles in disruptions()) {
+    fn five_shard_cluster_preserves_committed_writes(seed: u64, troubles in disruptions()) {
         run_with_disruptions(Shards::with_count(5, 1, seed), seed, &troubles);
     }
 }
@@ -172,7 +172,7 @@ fn elected_replica_owns_slots_from_a_transfer_it_missed() {
 /// Unsaved writes were copied to another shard during a slot transfer, and saved there. The old primary was
 /// then lost along with those writes, and the slots stayed in its shard.
 #[test]
-fn writes_copied_by_aborted_transfer_do_not_count_as_saved() {
+fn aborted_transfer_does_not_commit_copied_writes() {
     use Disruption::{Block, Crash, HandOver, Move, Silence, Wipe};
     let troubles = [
         (0, Block(4), 281),
@@ -190,7 +190,7 @@ fn writes_copied_by_aborted_transfer_do_not_count_as_saved() {
 /// Regression test: when queried about slots that it had never accepted, a node replied with an outdated
 /// owner.
 #[test]
-fn target_reports_unaccepted_transfer_despite_stale_owner() {
+fn target_reports_that_it_never_accepted_a_transfer() {
     use Disruption::{Crash, Move, Silence};
     let troubles =
         [(3, Move(0), 2_949), (2, Crash, 81), (6, Move(5), 838), (4, Silence, 1_352), (1, Move(4), 271)];
@@ -201,7 +201,7 @@ fn target_reports_unaccepted_transfer_despite_stale_owner() {
 /// counted that shard's vote twice and became primary, while the old primary still held a lease from the only
 /// other voter.
 #[test]
-fn shard_vote_counts_once_across_primary_change() {
+fn shard_vote_is_not_counted_twice_after_failover() {
     use Disruption::{Calm, Crash, Silence, Stall, Wipe};
     let troubles = [
         (1, Stall, 241),

@@ -91,7 +91,7 @@ impl Measurement {
         assert!(self.forming_ms <= 2 * timeout_ms, "{run}: forming is slow");
         assert!(self.forming.saves <= 3 * pairs, "{run}: too many saves while forming");
         // Per node timeout, primaries ping each other four times, and all other pairs twice. Each node also
-        // sends one random ping per second. Every ping gets a pong.
+        // sends one random ping per second. Every ping receives a pong.
         assert!(rest.messages <= 5 * pairs + 2 * nodes * timeout_ms / 1_000, "{run}: too much gossip");
         assert!(rest.messages >= 2 * pairs, "{run}: too little gossip to be true");
         assert!(rest.bytes <= rest.messages * (2_400 + 5 * nodes), "{run}: packets are too long");

@@ -31,7 +31,7 @@ fn elects_replica_with_longer_log() {
     for seed in 0..4 {
         let mut shards = Shards::new(2, seed);
         shards.save(0, 5);
-        // Cut one replica off from the primary. The primary keeps writing, but not long enough to drop the
+        // Isolate one replica from the primary. The primary keeps writing, but not long enough to drop the
         // replica from the set.
         shards.network.blocked.insert((0, 3));
         for _ in 0..15 {
@@ -344,7 +344,7 @@ fn election_requires_a_strict_majority() {
 }
 
 #[test]
-fn slots_handed_to_lost_shard_can_be_restored_with_keys() {
+fn slots_can_be_reclaimed_from_a_dead_shard() {
     let mut shards = Shards::new(1, 10);
     let (slots, to): (SlotSet, _) = (Slot::all().take(3).collect(), shards.network.id(1));
     let transfer = TransferId(NodeId::from_bytes([5; 20]));
@@ -402,7 +402,7 @@ fn slot_with_temporarily_unknown_owner_is_not_claimed() {
 }
 
 #[test]
-fn successor_accepts_claim_on_released_slot_in_any_epoch() {
+fn new_primary_accepts_claim_on_released_slot() {
     let mut shards = Shards::new(1, 12);
     shards.save(0, 5);
     let slot = Slot::new(7).unwrap();
@@ -435,7 +435,7 @@ fn successor_accepts_claim_on_released_slot_in_any_epoch() {
 }
 
 #[test]
-fn successor_completes_pending_claim_on_imported_slot() {
+fn new_primary_completes_pending_slot_claim() {
     let mut shards = Shards::new(1, 11);
     shards.save(1, 5);
     let (slot, from) = (Slot::new(7).unwrap(), shards.network.id(0));

@@ -60,13 +60,13 @@ fn quorum_excludes_nodes_that_voted_to_replace_the_voter() {
 }
 
 #[test]
-fn primary_ignores_in_sync_acks_from_voter_it_voted_to_replace() {
+fn primary_ignores_acks_from_a_node_it_voted_out() {
     let mut shards = Shards::new(1, 22);
     shards.save(0, 3);
     let shard = shards.shard(0);
     become_candidate_with_one_vote(&mut shards, 4, 0);
-    // The third primary casts the deciding vote. The first primary, which voted earlier, is cut off and never
-    // receives the result.
+    // The third primary casts the deciding vote. The first primary, which voted earlier, is isolated and
+    // never receives the result.
     split(&mut shards, &[0, 1]);
     assert!(
         shards.run_until(5_000, |shards| shards.network.engines[4].is_active_primary()),
@@ -137,7 +137,7 @@ fn conflicting_vote_blocks_quorum_until_it_is_discarded() {
 }
 
 #[test]
-fn new_primary_inherits_in_sync_sets_from_nodes_that_elected_it() {
+fn new_primary_inherits_in_sync_sets_from_its_voters() {
     let mut shards = Shards::new(1, 13);
     shards.save(0, 3);
     // Of the surviving nodes, only the third shard's primary learns that the replica is out of sync.

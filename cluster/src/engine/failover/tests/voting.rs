@@ -173,7 +173,7 @@ fn new_voter_waits_out_leases_granted_by_its_predecessor() {
 }
 
 #[test]
-fn voter_rejects_older_sets_and_leases_after_voting() {
+fn voter_rejects_stale_in_sync_sets_and_lease_requests() {
     let mut shards = with_failed_primary();
     let (shard, request) = (shards.shard(CANDIDATE), request(&shards));
     let copy = CopyId { node: shards.network.id(PRIMARY), store: shards.store(PRIMARY) };

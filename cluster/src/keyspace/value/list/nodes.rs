@@ -1,4 +1,4 @@
-//! The ring buffer of nodes backing a long list.
+//! The ring buffer of nodes backing a large list.
 
 use std::collections::VecDeque;
 
@@ -8,7 +8,7 @@ use super::ListEnd;
 use super::node::{drop_entries, fits, push};
 use crate::keyspace::value::packed::Packed;
 
-/// The nodes of a long list. None of them is empty.
+/// The nodes of a large list. None of them is empty.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Nodes {
     /// Nodes from head to tail.

@@ -17,7 +17,7 @@ enum Step {
     Recode,
 }
 
-/// Element lengths. Long elements fill nodes quickly.
+/// Element lengths. Large elements fill nodes quickly.
 fn length() -> impl Strategy<Value = usize> {
     prop_oneof![3 => 0usize..5, 3 => 900usize..1_100, 1 => 8_000usize..9_000]
 }

@@ -61,7 +61,7 @@ impl Binding {
                 extent: Position { row: rows.1, col: cols.1 },
             }
         });
-        // The user may have selected other cells during a long job.
+        // The user may have selected other cells during a slow job.
         let is_same = before.sheet == *self.shown.borrow()
             && self.parts.grid.read(|model| model.selection) == before.selection;
         moved.filter(|moved| is_same && *moved != before.selection)

@@ -123,7 +123,7 @@ fn typing_after_paste_is_applied_in_order() {
 }
 
 #[test]
-fn queued_input_applies_even_if_cell_showed_same_value() {
+fn queued_edit_can_restore_original_value() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.type_into("A1", "1");
@@ -137,7 +137,7 @@ fn queued_input_applies_even_if_cell_showed_same_value() {
 }
 
 #[test]
-fn queued_formula_never_references_wrong_cells_on_other_sheet() {
+fn queued_formula_with_stale_reference_is_rejected() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.type_into("A1", "1");

@@ -130,7 +130,7 @@ fn invalid_remote_selections_are_handled_safely() {
 }
 
 #[test]
-fn undo_reports_that_it_preserved_later_remote_edit() {
+fn undo_reports_preserved_remote_edits() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "Ana");

@@ -34,7 +34,7 @@ fn click_inserts_reference_and_editing_continues() {
 }
 
 #[test]
-fn pointing_at_other_sheet_returns_to_edited_cell() {
+fn editor_returns_to_original_cell_after_cross_sheet_reference() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.binding.tab_event(TabEvent::Add);

@@ -49,7 +49,7 @@ fn escape_keeps_previous_content() {
 }
 
 #[test]
-fn text_exceeding_entry_limit_is_never_truncated() {
+fn oversized_input_is_never_truncated() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         let long = "letters".repeat(10_000);
@@ -185,7 +185,7 @@ fn no_op_edit_preserves_concurrent_remote_edit() {
 }
 
 #[test]
-fn formula_being_edited_keeps_referring_to_same_cells() {
+fn references_stay_correct_while_editing_formula() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A5", "=A1*2");
@@ -311,7 +311,7 @@ fn typed_text_is_kept_when_permission_is_lost() {
 }
 
 #[test]
-fn name_box_navigates_only_to_named_cell() {
+fn name_box_jumps_to_requested_cell() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.binding.go_to_name(" c40 ");

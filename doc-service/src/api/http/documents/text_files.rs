@@ -161,7 +161,7 @@ fn encode_text_document(text: &str, weight_max: usize) -> Result<InitialContent,
     Ok(InitialContent::from_state(DocumentKind::Text, state.into(), weight_max)?)
 }
 
-/// Runs slow work on another thread once the caller gets a permit.
+/// Runs slow work on another thread once the caller acquires a permit.
 pub(super) async fn run_with_permit<T: Send + 'static>(
     service: &Service,
     claims: &Claims,

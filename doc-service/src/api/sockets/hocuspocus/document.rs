@@ -96,7 +96,7 @@ impl Document {
         // From here on, a new token reopens the document.
         self.from_client.close();
         let Some(reason) = reason.filter(|_| !has_left) else { return };
-        // If the socket is gone, there is no one to notify.
+        // If the socket has closed, there is no one to notify.
         if reason.is_final() {
             reject(&self.to_socket, &self.key, &reason.message()).await;
             if self.has_expired {
@@ -280,7 +280,7 @@ impl Document {
         if let Some(time) = self.stateless_rate.take(Instant::now()) {
             sleep(time).await;
         }
-        // If the room is gone, its last message is in the outbox.
+        // If the room has closed, its last message is in the outbox.
         member
             .request(RoomRequest::Stateless(StatelessMessage {
                 sender: self.sender,
@@ -381,7 +381,7 @@ async fn write(
     }
 }
 
-/// Sends the client a message for this document. Returns `None` if the socket is gone.
+/// Sends the client a message for this document. Returns `None` if the socket has closed.
 async fn send(to_socket: &mpsc::Sender<SocketMessage>, key: &str, message: &[u8]) -> Option<()> {
     let frame = Message::Binary(message::frame(key, message));
     to_socket.send(SocketMessage::Frame(frame)).await.ok()

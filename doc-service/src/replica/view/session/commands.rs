@@ -32,7 +32,7 @@ impl SheetSession {
             self.check_capacity(&command.operation)?;
         }
         let Some(client) = self.clients.get_mut(&from) else { return Ok(()) };
-        // The web client shows the typed text until it gets a cell update, so send one even if nothing
+        // The web client shows the typed text until it receives a cell update, so send one even if nothing
         // changed.
         if let Operation::Type { at, .. } = &command.operation
             && *client.sheet == *command.sheet

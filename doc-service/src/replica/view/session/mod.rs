@@ -514,7 +514,7 @@ mod tests {
     }
 
     #[test]
-    fn constantly_scrolling_client_gets_latest_view_after_cooldown() {
+    fn rapid_scrolling_is_throttled() {
         let mut session = SheetSession::new(SheetDocument::new(7).unwrap(), 0, Arc::default());
         let view_outbox = ViewOutbox::new(Arc::default());
         let id = session.join(view_outbox.clone(), Permissions { write: true }, Author::default()).unwrap();

@@ -21,7 +21,7 @@ fn text(issuer: &mut Yjs, op: &str, request: Value) -> String {
 }
 
 #[test]
-fn token_grants_listed_documents_prefixes_and_subdocuments() {
+fn token_scope_covers_documents_prefixes_and_subdocuments() {
     let (stage, options) = stage();
     let service = &stage.service;
     let admin = token(json!({ "everything": true, "role": "admin" }));

@@ -79,7 +79,7 @@ fn loopback_allows_api_clients_but_not_other_origins() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn link_grants_its_role_on_every_service_until_revoked() {
+async fn link_works_on_all_instances_until_revoked() {
     let (stage, options) = stage();
     let second = service_on(&stage.cluster, &options.iter().map(String::as_str).collect::<Vec<_>>());
     let admin = token(json!({ "everything": true, "role": "admin" }));

@@ -132,7 +132,7 @@ fn text_in_nested_lists_is_read_quickly() {
 }
 
 #[test]
-fn oversized_formats_and_attributes_are_reported_as_too_long() {
+fn oversized_formats_and_attributes_are_reported() {
     let (text, types, _) = read(|txn| {
         let letters = txn.get_or_insert_text("formats");
         letters.insert(txn, 0, &"ab".repeat(1_000));

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn typical_document_is_compressed_and_rejected_if_truncated() {
+    fn compresses_state_and_detects_truncation() {
         let update = Bytes::from((0..4_000).map(|number| format!("word {number} ")).collect::<String>());
         let bytes = Bytes::from(StoredState::encode(LogId::START, &update));
         assert!(bytes.len() < update.len() / 2);

@@ -264,7 +264,7 @@ impl SubscriberConnection {
         if matches!(self.asked.front(), Some(Request::Subscribe(asked)) if asked == topic) {
             self.asked.pop_front();
         }
-        // We have since unsubscribed and resubscribed, and only the last reply counts.
+        // We have since unsubscribed and resubscribed, and only the last reply is relevant.
         if self.asked.iter().any(|asked| asked.topic() == topic) {
             return;
         }

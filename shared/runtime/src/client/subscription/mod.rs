@@ -2,7 +2,7 @@
 //! have been missed.
 //!
 //! The queue between the connection and the reader is limited in both messages and bytes. Messages that
-//! arrive while it is full are dropped. The reader then gets [`SubscriptionEvent::Lost`] and
+//! arrive while it is full are dropped. The reader then receives [`SubscriptionEvent::Lost`] and
 //! [`SubscriptionEvent::Resumed`], as after a lost connection, and must read the log. A slow reader therefore
 //! never stalls the shared connection.
 //!
