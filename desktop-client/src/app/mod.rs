@@ -9,7 +9,7 @@
 //! - [`pages`]: switching documents. [`welcome`]: the first launch.
 //! - [`user`]: the user's name and presence. [`trashed`]: the page for a document in the trash.
 //! - [`comments`]: connects the comments panel to the server and the page.
-//! - [`unsaved`]: warnings about rejected edits and comment drafts.
+//! - [`unsaved`]: the warning about rejected edits.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -311,7 +311,7 @@ impl Component for App {
             }
             AppMsg::Shortcuts => dialogs::shortcuts(root),
             AppMsg::About => dialogs::about(root),
-            AppMsg::Closing if self.window.comments.has_drafts() => unsaved::confirm_quit(root, &sender),
+            AppMsg::Closing if self.window.comments.has_drafts() => prompts::confirm_quit(root, &sender),
             AppMsg::Closing | AppMsg::Quit => {
                 self.commit_input();
                 self.save_last_document();

@@ -174,3 +174,14 @@ pub(super) fn run_after_prompt<T>(
         }
     });
 }
+
+/// Asks before quitting with comment drafts.
+pub(super) fn confirm_quit(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
+    let body = tr("Comments that you haven’t finished writing will be lost if you quit now.");
+    let answer = dialogs::confirm(root, [tr("Discard comment drafts?"), body, tr("Discard")]);
+    let to = sender.input_sender().clone();
+    run_after_prompt(answer, sender, async move |()| {
+        to.emit(AppMsg::Quit);
+        Ok(())
+    });
+}

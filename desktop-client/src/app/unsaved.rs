@@ -1,4 +1,4 @@
-//! Warnings about work that the user could otherwise lose without noticing.
+//! The warning about edits that cannot be saved.
 
 use adw::prelude::*;
 use relm4::prelude::*;
@@ -6,11 +6,10 @@ use relm4::{adw, gtk};
 use rustidocs_document::DocumentKind;
 use shared::names::DocumentId;
 
-use super::prompts::run_after_prompt;
 use super::{App, AppMsg};
 use crate::i18n::tr;
 use crate::ui::accessible::icon_button;
-use crate::ui::dialogs::{confirm, truncate_title};
+use crate::ui::dialogs::truncate_title;
 
 impl App {
     /// Shows a bar that leads to a hidden document whose edits cannot be saved.
@@ -34,15 +33,4 @@ impl App {
         above.parent().inspect(|content| bar.insert_after(content, Some(above)));
         self.unsaved_bars.insert(id, bar).inspect(WidgetExt::unparent);
     }
-}
-
-/// Asks before quitting with comment drafts.
-pub(super) fn confirm_quit(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
-    let body = tr("Comments that you haven’t finished writing will be lost if you quit now.");
-    let answer = confirm(root, [tr("Discard comment drafts?"), body, tr("Discard")]);
-    let to = sender.input_sender().clone();
-    run_after_prompt(answer, sender, async move |()| {
-        to.emit(AppMsg::Quit);
-        Ok(())
-    });
 }
