@@ -466,13 +466,11 @@ impl Driver {
     fn notify_ui(&mut self) {
         let (foreign, peers) = (self.room.take_remote_updates(), self.room.take_peers());
         let (status, ready) = (self.room.status(self.now_ms()), self.room.is_ready());
+        if self.is_hidden && !status.can_write() {
+            self.warn_if_unsaved();
+        }
         if self.opening.id == 0 {
             return;
-        }
-        if self.is_hidden && status.unsaved > 0 && !status.can_write() && !self.has_warned {
-            self.has_warned = true;
-            let document = (self.opening.document.clone(), self.opening.kind);
-            self.context.mailbox.post(|batch| batch.unsaved.push(document));
         }
         let other_roots = self.room.take_other_roots(self.now_ms());
         self.context.mailbox.post_document(self.opening.id, |news| {
@@ -486,7 +484,22 @@ impl Driver {
         });
     }
 
+    fn warn_if_unsaved(&mut self) {
+        if self.room.pending().is_empty() || std::mem::replace(&mut self.has_warned, true) {
+            return;
+        }
+        let (document, mailbox) = (self.opening.document.clone(), &self.context.mailbox);
+        if self.opening.id == 0 {
+            // These edits are from an earlier launch, so there is no page to return to.
+            let message = tr!("Your changes to “{title}” couldn’t be saved.", title = document);
+            mailbox.notify(UserNotice::new(message));
+        } else {
+            mailbox.post(|batch| batch.unsaved.push((document, self.opening.kind)));
+        }
+    }
+
     fn on_deleted(&mut self) {
+        self.warn_if_unsaved();
         self.close_page(tr("This document was deleted."));
         self.remove_local_files();
     }

@@ -102,4 +102,8 @@ fn hidden_document_keeps_unsaved_edits_when_deleted() {
     drop(ana);
     backend.service.kill();
     SessionClient::text(&backend, "Ana", "notes").wait_text("draft");
+    backend.service.start();
+    SessionClient::text(&backend, "Ana", "other").wait_for("the warning at the next launch", |ana| {
+        ana.reported.notices.iter().any(|notice| notice == "Your changes to “notes” couldn’t be saved.")
+    });
 }
