@@ -151,7 +151,7 @@ fn corruption_and_unsupported_features_abort_import() {
         (
             "dump.rdb",
             &b"REDIS0014\xfe\x02\x1c\x05seats\x00"[..],
-            "key 'seats' in database 2: this node does not support an array",
+            "key 'seats' in database 2: this node does not support arrays",
         ),
         ("dump.rdb", b"REDIS0010\x00\x01k\x01v\xff12345678", "checksum"),
         ("dump.rdb", b"REDIS0010\x00\x01k\x01v", "unexpected end of data"),
