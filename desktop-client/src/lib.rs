@@ -5,8 +5,8 @@
 //! Connect to a document service and get the web URL of a document:
 //!
 //! ```
-//! let server: desktop_client::session::Server = "ws://docs.example:8080".parse()?;
-//! assert_eq!(server.page(&"plan".parse()?).as_deref(), Some("http://docs.example:8080/d/plan"));
+//! let server: desktop_client::session::ServerAddress = "ws://docs.example:8080".parse()?;
+//! assert_eq!(server.document_url(&"plan".parse()?).as_deref(), Some("http://docs.example:8080/d/plan"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

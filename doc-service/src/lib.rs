@@ -6,10 +6,10 @@
 //!
 //! ```
 //! use doc_service::store::export::readable_state;
-//! use rustidocs_document::{Kind, TextDocument};
+//! use rustidocs_document::{DocumentKind, TextDocument};
 //!
 //! let state = TextDocument::new(1)?.splice(0, 0, "Hello", 0)?.ok_or("nothing has changed")?;
-//! assert_eq!(readable_state(Kind::Text, &state)?, "Hello");
+//! assert_eq!(readable_state(DocumentKind::Text, &state)?, "Hello");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

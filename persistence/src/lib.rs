@@ -12,10 +12,10 @@
 //! use persistence::{Config, Store};
 //! use shared::slot::Slot;
 //!
-//! let folder = rustidocs_runtime::testing::TempFolder::new("example");
-//! let (store, _recovered) = Store::open(&Config::new(folder.path()), &())?;
+//! let dir = rustidocs_runtime::testing::TestDir::new("example");
+//! let (store, _recovered) = Store::open(&Config::new(dir.path()), &())?;
 //! store.start()?;
-//! store.append(Slot::of_key(b"notes"), |record| record.extend(b"any bytes"))?;
+//! store.append(Slot::for_key(b"notes"), |record| record.extend(b"any bytes"))?;
 //! store.wait_durable_blocking(store.generation())?;
 //! store.close()?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())

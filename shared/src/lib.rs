@@ -11,7 +11,7 @@
 //!
 //! let id: DocumentId = "notes".parse()?;
 //! assert_eq!(id.snapshot_key(), "doc:{notes}");
-//! assert_eq!(Slot::of_key(b"doc:{notes}:log"), Slot::of_key(b"notes"));
+//! assert_eq!(Slot::for_key(b"doc:{notes}:log"), Slot::for_key(b"notes"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

@@ -7,7 +7,7 @@
 //! The browser stores each attempt's secrets in a cookie, so the service is stateless.
 //!
 //! ```
-//! let attempt: rustidocs_oidc::Attempt = "state.nonce.verifier".parse()?;
+//! let attempt: rustidocs_oidc::SignInAttempt = "state.nonce.verifier".parse()?;
 //! assert_eq!(attempt.to_string(), "state.nonce.verifier");
 //! # Ok::<(), String>(())
 //! ```

@@ -5,10 +5,10 @@
 //! # Examples
 //!
 //! ```
-//! use rustidocs_editor::{User, apply};
+//! use rustidocs_editor::{EditorUser, apply};
 //!
 //! let mut document = rustidocs_sheet::SheetDocument::new(7)?;
-//! let (values, mut ana) = (rustidocs_calc::Values::default(), User::writer("Ana"));
+//! let (values, mut ana) = (rustidocs_calc::Values::default(), EditorUser::writer("Ana"));
 //! let mut run = |json: &str| -> Result<String, Box<dyn std::error::Error>> {
 //!     apply(&mut document, &values, &mut ana, serde_json::from_str(json)?)?;
 //!     let sheet = &document.workbook().sheets()[0];

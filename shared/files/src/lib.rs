@@ -9,10 +9,10 @@
 //! The file format is detected from the content.
 //!
 //! ```
-//! use rustidocs_files::{Format, Options, convert};
+//! use rustidocs_files::{Format, ImportOptions, convert};
 //!
-//! let (xlsx, _) = convert(b"tea,3\ncake,4\n", &Options::default(), Format::Xlsx, None)?;
-//! let (tsv, _) = convert(&xlsx.bytes, &Options::default(), Format::Tsv, None)?;
+//! let (xlsx, _) = convert(b"tea,3\ncake,4\n", &ImportOptions::default(), Format::Xlsx, None)?;
+//! let (tsv, _) = convert(&xlsx.bytes, &ImportOptions::default(), Format::Tsv, None)?;
 //! assert!(String::from_utf8(tsv.bytes)?.contains("cake\t4"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

@@ -16,9 +16,9 @@
 //! # Examples
 //!
 //! ```
-//! use rustidocs_markdown::{Command, Selection, edit};
+//! use rustidocs_markdown::{MarkdownCommand, Selection, edit};
 //!
-//! let bold = edit("a word", Selection { anchor: 2, head: 6 }, Command::Bold);
+//! let bold = edit("a word", Selection { anchor: 2, head: 6 }, MarkdownCommand::Bold);
 //! assert_eq!(bold.map(|edit| edit.text).as_deref(), Some("a **word**"));
 //! ```
 

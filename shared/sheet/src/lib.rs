@@ -38,7 +38,7 @@
 //!     ben.apply(&[&update]);
 //! }
 //! let sheet = &ben.workbook().sheets()[0];
-//! assert_eq!(ben.workbook().typed(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?), "=SUM(B1:B3)");
+//! assert_eq!(ben.workbook().input_text(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?), "=SUM(B1:B3)");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

@@ -8,12 +8,12 @@
 //! # Examples
 //!
 //! ```
-//! use rustidocs_files::process::read_texts;
+//! use rustidocs_files::process::read_documents;
 //! use rustidocs_files::Format;
-//! use rustidocs_files::prose::Text;
+//! use rustidocs_files::prose::TextExport;
 //!
-//! let docx = Text::new("Plan", "# Plan\n\nBring **tea**.\n").export(Format::Docx)?;
-//! let read = read_texts(&docx.bytes, "Plan.docx")?;
+//! let docx = TextExport::new("Plan", "# Plan\n\nBring **tea**.\n").export(Format::Docx)?;
+//! let read = read_documents(&docx.bytes, "Plan.docx")?;
 //! assert_eq!(read.notes[0].text, "# Plan\n\nBring **tea**.\n");
 //! # Ok::<(), rustidocs_files::FileError>(())
 //! ```
