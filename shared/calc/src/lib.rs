@@ -14,7 +14,7 @@
 //! evaluator.load(document.workbook());
 //! let values = evaluator.wait(std::time::Duration::from_secs(60)).ok_or("no values in time")?;
 //! let sheet = &document.workbook().sheets()[0];
-//! assert_eq!(values.shown(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?), "42");
+//! assert_eq!(values.display_text(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?), "42");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

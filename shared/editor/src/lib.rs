@@ -12,7 +12,7 @@
 //! let mut run = |json: &str| -> Result<String, Box<dyn std::error::Error>> {
 //!     apply(&mut document, &values, &mut ana, serde_json::from_str(json)?)?;
 //!     let sheet = &document.workbook().sheets()[0];
-//!     Ok(values.shown(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?))
+//!     Ok(values.display_text(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?))
 //! };
 //! run(r#"{"do": "type", "at": "A1", "text": "tea"}"#)?;
 //! run(r#"{"do": "type", "at": "A2", "text": "milk"}"#)?;
