@@ -1,12 +1,12 @@
 //! Replaces the sign-in flow in builds without the `client` feature. Every call fails.
 
-use crate::{Attempt, Person, Provider, Transport};
+use crate::{OidcUser, Provider, SignInAttempt, Transport};
 
 const DISABLED: &str = "this build does not include OpenID Connect";
 
 #[expect(missing_docs, reason = "see client.rs")]
 impl Provider {
-    pub async fn begin(&self, _: Transport, _: &str) -> Result<(String, Attempt), String> {
+    pub async fn begin(&self, _: Transport, _: &str) -> Result<(String, SignInAttempt), String> {
         Err(DISABLED.to_owned())
     }
 
@@ -14,9 +14,9 @@ impl Provider {
         &self,
         _: Transport,
         _: &str,
-        _: Attempt,
+        _: SignInAttempt,
         _: (String, String),
-    ) -> Result<Person, String> {
+    ) -> Result<OidcUser, String> {
         Err(DISABLED.to_owned())
     }
 }
