@@ -62,20 +62,19 @@ impl Values {
         let value = |row, key: &SortKey| {
             sheet.key_at(row, key.col).map_or(CalcValue::Nothing, |cell| self.cell_value(sheet, cell))
         };
-        let values = |row| keys.iter().map(|key| value(row, key)).collect();
-        let mut rows: Vec<(usize, Vec<CalcValue>)> =
-            (range.first_row..=range.last_row).map(|row| (row, values(row))).collect();
+        let mut rows = Vec::from_iter(range.first_row..=range.last_row);
         let compare = |key: &SortKey, one: &CalcValue, other: &CalcValue| {
             let ordering = order.compare(one, other);
             let is_empty = *one == CalcValue::Nothing || *other == CalcValue::Nothing;
             if key.descending && !is_empty { ordering.reverse() } else { ordering }
         };
-        rows.sort_by(|(_, one), (_, other)| {
-            let pairs = keys.iter().zip(one.iter().zip(other));
-            let by_key = pairs.map(|(key, (one, other))| compare(key, one, other));
-            by_key.fold(Ordering::Equal, Ordering::then)
-        });
-        rows.into_iter().map(|(row, _)| row).collect()
+        // Each pass is stable, so sorting by the primary key last preserves the order of the other keys.
+        for key in keys.iter().rev() {
+            let mut values: Vec<_> = rows.iter().map(|row| (*row, value(*row, key))).collect();
+            values.sort_by(|(_, one), (_, other)| compare(key, one, other));
+            rows = values.into_iter().map(|(row, _)| row).collect();
+        }
+        rows
     }
 }
 

@@ -207,6 +207,27 @@ impl Records {
         self.values.range(RecordKey::range_for_target(sheet, target))
     }
 
+    /// Returns the records of each target, like [`Self::for_target`]. It is faster for many nearby targets,
+    /// which must be in ascending order.
+    pub(super) fn for_targets(
+        &self,
+        sheet: &SheetId,
+        targets: &[WriteTarget],
+    ) -> impl Iterator<Item = Vec<(&RecordKey, &Any)>> {
+        /// Searching from the root costs about as much as skipping this many records.
+        const SKIPS_MAX: usize = 32;
+        let mut rest = self.values.range::<RecordKey, _>(..);
+        targets.iter().map(move |target| {
+            let range = RecordKey::range_for_target(sheet, target);
+            match rest.clone().take(SKIPS_MAX).position(|(record, _)| record >= range.start()) {
+                Some(0) => {}
+                Some(skipped) => _ = rest.nth(skipped - 1),
+                None => rest = self.values.range(range.start()..),
+            }
+            rest.clone().take_while(|(record, _)| *record <= range.end()).collect()
+        })
+    }
+
     /// Returns the targets of a sheet's records in order, beginning with `first`.
     pub(super) fn targets_from(
         &self,
@@ -360,11 +381,12 @@ impl WriteTarget {
 
     /// Returns the current value of the target, or null.
     pub(super) fn read(&self, txn: &impl ReadTxn, sheets: &MapRef, sheet: &str) -> Any {
-        match self.entry(txn, sheets, sheet).and_then(|(map, key)| map.get(txn, &key)) {
-            Some(Out::Any(value)) => value,
-            _ => Any::Null,
-        }
+        value_or_null(self.entry(txn, sheets, sheet).and_then(|(map, key)| map.get(txn, &key)))
     }
+}
+
+pub(super) fn value_or_null(entry: Option<Out>) -> Any {
+    if let Some(Out::Any(value)) = entry { value } else { Any::Null }
 }
 
 impl RecordKey {

@@ -6,8 +6,11 @@ use rustidocs_document::guard::EnginePanic;
 use yrs::{Any, Map, ReadTxn};
 
 use super::SeenToken;
-use super::records::{BatchId, RecordKey, SMALL_EDIT_CELLS, WriteTarget, as_rewrite, as_text};
-use crate::{AuthorId, Cell, CellKey, Sheet, SheetDocument, SheetEdit, SheetId, WorkbookChange, formula};
+use super::records::{BatchId, RecordKey, SMALL_EDIT_CELLS, WriteTarget, as_rewrite, as_text, value_or_null};
+use crate::document::read;
+use crate::{
+    AuthorId, Cell, CellKey, Sheet, SheetDocument, SheetEdit, SheetId, WorkbookChange, formula, key,
+};
 
 /// Maximum number of author changes that a replica tracks. Older writes are treated as if another user had
 /// made them.
@@ -41,6 +44,7 @@ pub(crate) enum WriteKind {
 #[derive(Debug)]
 pub(crate) struct SheetWrites {
     pub(crate) sheet: SheetId,
+    /// The targets that were written, in ascending order.
     pub(crate) targets: Vec<WriteTarget>,
     /// True after a sort, which can move cells next to the sorted range into deleted rows.
     pub(crate) is_sorted: bool,
@@ -137,7 +141,7 @@ impl SheetDocument {
         let mut last =
             BatchId { time: self.records.time(self.document.client()), client: self.document.client() };
         self.tracker.switch_writer(last.time, self.undo_stacks.lock().author);
-        let mut replaced = BTreeSet::new();
+        let mut replaced = Vec::new();
         let mut added = BTreeMap::<_, Vec<_>>::new();
         for written @ SheetWrites { sheet, .. } in written {
             for (target, value) in self.document.read(|txn| self.new_records(txn, written, &mut replaced))? {
@@ -145,6 +149,7 @@ impl SheetDocument {
                 added.entry((sheet, author)).or_default().push((target, value));
             }
         }
+        let replaced = BTreeSet::from_iter(replaced);
         if self.tracker.replaced.len() + replaced.len() > REPLACED_MAX {
             self.tracker.replaced.clear();
         }
@@ -168,21 +173,23 @@ impl SheetDocument {
         &self,
         txn: &impl ReadTxn,
         SheetWrites { sheet, targets, .. }: &SheetWrites,
-        replaced: &mut BTreeSet<RecordKey>,
+        replaced: &mut Vec<RecordKey>,
     ) -> Vec<(WriteTarget, Any)> {
         let (mut added, deleted) = (Vec::new(), self.discardable_batches(sheet, targets));
         let is_recorded = targets.len() <= RECORDED_CELLS_MAX;
-        for target in targets {
-            let value = target.read(txn, &self.sheets, sheet);
+        let cells = read::sheet_child_map(txn, &self.sheets, sheet, key::CELLS);
+        for (target, mut rivals) in targets.iter().zip(self.records.for_targets(sheet, targets)) {
+            let value = match (target, &cells) {
+                (WriteTarget::Cell(key), Some(cells)) => value_or_null(cells.get(txn, key)),
+                _ => target.read(txn, &self.sheets, sheet),
+            };
             let is_rewrite = self.tracker.kind == WriteKind::Rewrite && is_recorded && target.is_cell();
-            let is_replaced = |(record, old): &(&RecordKey, &Any)| match Cell::from_value(old) {
+            let is_replaced = |(record, old): &mut (&RecordKey, &Any)| match Cell::from_value(old) {
                 None => true,
                 Some(_) if is_rewrite || self.records.is_being_resolved(record) => false,
                 Some(_) => **old == value || self.may_discard(record),
             };
-            let (old, rivals): (Vec<_>, Vec<_>) =
-                self.records.for_target(sheet, target).partition(is_replaced);
-            replaced.extend(old.into_iter().map(|(record, _)| record.clone()));
+            replaced.extend(rivals.extract_if(.., is_replaced).map(|(record, _)| record.clone()));
             let record = match value {
                 Any::Null if !target.is_cell() => continue,
                 // The record for a cleared cell identifies who cleared it in case of a conflict, and lets the
@@ -266,6 +273,9 @@ impl SheetDocument {
         written: Vec<SheetWrites>,
         changes: &mut Vec<WorkbookChange>,
     ) -> Result<(), EnginePanic> {
+        // A recorded rewrite accounts for every visible value that it replaces, so it cannot create a conflict.
+        let is_rewrite = self.tracker.kind == WriteKind::Rewrite
+            && written.iter().all(|written| written.targets.len() <= RECORDED_CELLS_MAX);
         let mut stale = BTreeMap::<SheetId, Vec<WriteTarget>>::new();
         for (sheet, target) in self.document.read(|txn| self.records.refresh(txn))? {
             stale.entry(sheet).or_default().push(target);
@@ -291,6 +301,10 @@ impl SheetDocument {
         for (sheet, mut cells) in stale {
             cells.extend(self.affected_cells(&sheet, &cells));
             cells.retain(WriteTarget::is_cell);
+            if is_rewrite {
+                let known: BTreeSet<_> = self.tracker.lost.keys().map(|record| &record.target).collect();
+                cells.retain(|cell| known.contains(cell));
+            }
             cells.sort();
             cells.dedup();
             let lost: Vec<_> = self

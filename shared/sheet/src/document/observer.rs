@@ -110,7 +110,11 @@ impl DirtyState {
                     key::COLS => sheet.cols.record_event(txn, event),
                     key::ROW_ATTRIBUTES => sheet.row_attributes.extend(keys()),
                     key::COL_ATTRIBUTES => sheet.col_attributes.extend(keys()),
-                    key::CELLS => sheet.cells.extend(keys()),
+                    key::CELLS => {
+                        sheet.cells.extend(keys());
+                        // The keys arrive in hash order, in which reading many cells is much slower.
+                        sheet.cells.sort();
+                    }
                     key::STYLES => sheet.styles.extend(keys()),
                     key::MERGES => sheet.merges = true,
                     _ => {}

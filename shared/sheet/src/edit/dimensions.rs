@@ -401,12 +401,12 @@ fn entry_index<T: ReadTxn>(txn: &T, order: &ArrayRef, id: &str) -> Option<u32> {
 
 /// Formats a number in base 36, which is compact and has no characters that are special in stored formulas.
 pub(crate) fn base36(mut number: u64) -> String {
-    let mut digits = Vec::new();
+    let mut digits = String::new();
     loop {
-        digits.push(b"0123456789abcdefghijklmnopqrstuvwxyz"[(number % 36) as usize]);
+        digits.insert(0, char::from(b"0123456789abcdefghijklmnopqrstuvwxyz"[(number % 36) as usize]));
         number /= 36;
         if number == 0 {
-            return digits.iter().rev().map(|digit| char::from(*digit)).collect();
+            return digits;
         }
     }
 }

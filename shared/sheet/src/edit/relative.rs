@@ -7,8 +7,8 @@ use super::cells::shared_key;
 use super::{Axis, CellRange, EditError, Position};
 use crate::entry::CellInput;
 use crate::formula::convert::{current_address, replace_references};
-use crate::formula::stored::{StoredToken, tokenize};
-use crate::grid::address::Reference;
+use crate::formula::stored::{StoredReference, StoredToken, tokenize};
+use crate::grid::address::{AddressPart, Reference};
 use crate::{Cell, CellKey, Sheet, SheetDocument, SheetEdit, Workbook, formula};
 
 /// The number of rows re-anchored on each side of an insertion.
@@ -22,7 +22,7 @@ pub(super) fn is_offset(target: &Reference, row: usize) -> bool {
 }
 
 /// Returns true if a relative reference depends on the order of the rows adjacent to the formula.
-fn reads_neighbors(target: &Reference, row: usize) -> bool {
+pub(super) fn reads_neighbors(target: &Reference, row: usize) -> bool {
     let ends = [target.first.row, target.last.unwrap_or(target.first).row];
     let range = CellRange::from(target);
     let is_near = range.first_row <= row + 1 && row <= range.last_row + 1;
@@ -49,17 +49,31 @@ impl Sheet {
             (reference.sheet.is_none() && !reference.is_tagged()).then_some(())?;
             let target = current_address(self, reference).filter(|target| is_offset(target, row))?;
             is_needed |= reads_neighbors(&target, row);
-            let mut ends = [target.first.row?, target.last.unwrap_or(target.first).row?];
-            if ends[0].absolute != reference.absolute_rows()[0] {
-                ends.reverse();
-            }
-            let [one, other] = ends.map(|end| match end.absolute {
-                true => Some(self.rows.id(self.rows.slot_at(end.position)?).into_owned()),
-                false => self.rows.relative_anchor(end.position, row, &self.cols.id(key.col)),
-            });
-            Some(reference.with_rows(&one?, &other?).to_text())
+            self.relative_reference(reference, &target, row, key)
         });
         Some(Cell::Formula(anchored.filter(|_| is_needed)?.into()))
+    }
+
+    /// Points a reference at the rows of `target`, using relative anchors. The formula is in the cell `key`,
+    /// which is displayed in `row`.
+    pub(super) fn relative_reference(
+        &self,
+        reference: &StoredReference<'_>,
+        target: &Reference,
+        row: usize,
+        key: CellKey,
+    ) -> Option<String> {
+        let mut ends = [target.first.row?, target.last.unwrap_or(target.first).row?];
+        if ends[0].absolute != reference.absolute_rows()[0] {
+            ends.reverse();
+        }
+        let anchor = |end: AddressPart| match end.absolute {
+            true => Some(self.rows.id(self.rows.slot_at(end.position)?).into_owned()),
+            false => self.rows.relative_anchor(end.position, row, &self.cols.id(key.col)),
+        };
+        let first = anchor(ends[0])?;
+        let last = if ends[0] == ends[1] { &first } else { &anchor(ends[1])? };
+        Some(reference.with_rows(&first, last).to_text())
     }
 }
 

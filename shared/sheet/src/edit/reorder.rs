@@ -254,7 +254,7 @@ impl SheetDocument {
 
     /// Returns the `formulas` that reference a sheet, with updated references. `map` receives the formula's
     /// position if it is on this sheet, and returns `None` for an out-of-bounds reference.
-    pub(super) fn plan_formulas<'a>(
+    fn plan_formulas<'a>(
         &self,
         here: &Sheet,
         formulas: impl Iterator<Item = (&'a Sheet, CellKey)>,
@@ -274,7 +274,7 @@ impl SheetDocument {
     }
 
     /// Rewrites the formulas that differ from the plan, and re-anchors formulas that have relative anchors.
-    pub(super) fn write_planned_formulas(
+    fn write_planned_formulas(
         &mut self,
         edit: &mut SheetEdit,
         wanted: PlannedFormulas,

@@ -17,13 +17,17 @@ use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX, SORT_ENTRY_BYTES_M
 use yrs::Any;
 
 use super::anchors::ReanchoredFormulas;
+use super::cells::shared_key;
 use super::dimensions::base36;
+use super::relative::{is_offset, reads_neighbors};
 use super::{Axis, CellRange, EditError, Position};
-use crate::formula::convert::{current_address, replace_references};
+use crate::formula::REF_ERROR;
+use crate::formula::convert::{current_address, replace_references, store_reference};
+use crate::formula::stored::{StoredToken, tokenize};
 use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::grid::anchor::{SLOT, has_row_offset};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
-use crate::{CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
+use crate::{Cell, CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
 
 impl SheetDocument {
     /// Reorders the rows of a range. Each number in `order` is the current position of a row. Cells beside
@@ -56,9 +60,13 @@ impl SheetDocument {
         let sources: Vec<_> = order.iter().map(|row| slots[row - rows.start]).collect();
         let pinned = columns_beside(here, range);
         let (reanchored, relative) = self.affected_formulas(here, range, &pinned);
-        let wanted = self.plan_formulas(here, relative.iter().map(|key| (here, *key)), |at, target| {
-            at.and_then(|at| self.sorted_reference(here, at, target, targets[at.0 - rows.start], &rows))
+        let planned = relative.into_iter().filter_map(|key| {
+            let at = here.position(key)?;
+            SortedFormula::plan(here, key, |target| {
+                self.sorted_reference(here, at, target, targets[at.0 - rows.start], &rows)
+            })
         });
+        let planned: Vec<_> = planned.collect();
         let sort = here.rows.sorts.sort(&slots, &sources, &pinned);
         let (entries, attached) = (self.log_writes(&here.rows, sort)?, self.attached_ranges(here));
 
@@ -67,7 +75,11 @@ impl SheetDocument {
         self.write_attributes(&mut edit, sheet, Axis::Row, entries)?;
         self.undo_stacks.lock().record_sort(sheet, if pinned.is_empty() { Vec::new() } else { slots });
         self.write_reanchored(&mut edit, reanchored)?;
-        self.write_planned_formulas(&mut edit, wanted, |_, _| true)?;
+        let here = self.sheet(sheet)?;
+        let formulas = planned
+            .into_iter()
+            .filter_map(|formula| Some((shared_key(here, formula.key), Some(formula.rewrite(here)?))));
+        self.rewrite_formulas(&mut edit, sheet, formulas.collect())?;
         // A conditional format or image that lies within a single sorted row moves with that row.
         let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
         self.remap_attached(&mut edit, sheet, &attached, |at| {
@@ -147,8 +159,8 @@ impl SheetDocument {
         here: &Sheet,
         range: CellRange,
         pinned: &BTreeSet<String>,
-    ) -> (ReanchoredFormulas, BTreeSet<CellKey>) {
-        let (rows, mut relative) = (range.first_row..range.last_row + 1, BTreeSet::new());
+    ) -> (ReanchoredFormulas, Vec<CellKey>) {
+        let (rows, mut relative) = (range.first_row..range.last_row + 1, Vec::new());
         let reanchored = self.reanchor_formulas(|stored, home| {
             let own = home.filter(|(sheet, _)| sheet.id() == here.id()).map(|(_, key)| key);
             let sorted =
@@ -177,7 +189,58 @@ impl SheetDocument {
                 Some(reference.with_rows(&anchor, &anchor).to_text())
             })
         });
+        relative.sort_unstable();
+        relative.dedup();
         (reanchored, relative)
+    }
+}
+
+/// A formula in the sorted range whose references depend on the row order. There can be one in every row, so
+/// it is rewritten in stored form instead of being converted to text and parsed again.
+struct SortedFormula {
+    key: CellKey,
+    /// The address that each reference to this sheet must have after the sort, or `None` for `#REF!`.
+    targets: Vec<Option<Reference>>,
+}
+
+impl SortedFormula {
+    /// Computes the new addresses. Must be called before the rows move.
+    fn plan(here: &Sheet, key: CellKey, map: impl Fn(&Reference) -> Option<Reference>) -> Option<Self> {
+        let Cell::Formula(stored) = here.cell(key)? else { return None };
+        let tokens = tokenize(stored);
+        let targets = tokens.iter().filter_map(|token| match token {
+            StoredToken::Reference(reference) if reference.sheet.is_none() => {
+                Some(current_address(here, reference).as_ref().and_then(&map))
+            }
+            _ => None,
+        });
+        Some(SortedFormula { key, targets: targets.collect() })
+    }
+
+    /// Returns the formula to store once the rows have moved, or `None` if it is unchanged.
+    fn rewrite(&self, here: &Sheet) -> Option<Cell> {
+        let Cell::Formula(stored) = here.cell(self.key)? else { return None };
+        let (row, mut targets) = (here.rows.position(self.key.row)?, self.targets.iter());
+        let is_relative = !self.targets.contains(&None)
+            && self
+                .targets
+                .iter()
+                .flatten()
+                .any(|target| is_offset(target, row) && reads_neighbors(target, row));
+        let new = replace_references(stored, |reference| {
+            reference.sheet.is_none().then_some(())?;
+            let Some(target) = targets.next()? else { return Some(REF_ERROR.to_owned()) };
+            let is_fixed = reference.is_tagged() || reference.absolute_rows() == [true; 2];
+            if is_fixed && current_address(here, reference) == Some(*target) {
+                return None;
+            }
+            if is_relative && is_offset(target, row) {
+                return here.relative_reference(reference, target, row, self.key);
+            }
+            let mut text = String::with_capacity(stored.len());
+            store_reference(&mut text, None, here, target, None).map(|()| text)
+        })?;
+        (*new != **stored).then(|| Cell::Formula(new.into()))
     }
 }
 

@@ -184,7 +184,7 @@ pub(crate) fn replace_references(
     formula: &str,
     mut replace: impl FnMut(&StoredReference<'_>) -> Option<String>,
 ) -> Option<String> {
-    let (mut out, mut changed) = (String::with_capacity(formula.len()), false);
+    let (mut out, mut changed) = (String::with_capacity(formula.len() * 2), false);
     for piece in stored::tokenize(formula) {
         match piece {
             stored::StoredToken::Text(text) => out.push_str(text),

@@ -148,7 +148,7 @@ impl<'a> StoredReference<'a> {
 
     /// Returns the reference, including the brackets.
     pub(crate) fn to_text(self) -> String {
-        let mut text = String::new();
+        let mut text = String::with_capacity(64);
         self.write(&mut text);
         text
     }

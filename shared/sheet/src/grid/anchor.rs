@@ -57,13 +57,13 @@ impl Dimension {
     /// Returns the relative anchor for the position `target`, in a formula at the position `row`.
     pub(crate) fn relative_anchor(&self, target: usize, row: usize, column: &str) -> Option<String> {
         let (slot, home) = (self.id(self.slot_at(target)?), self.relative_suffix(row, column)?);
-        Some(format!("{slot}^{}{home}", target as isize - row as isize))
+        Some([&*slot, "^", itoa::Buffer::new().format(target as isize - row as isize), &home].concat())
     }
 
     /// Returns a relative anchor's suffix, which identifies its formula's slot and cell.
     pub(crate) fn relative_suffix(&self, row: usize, column: &str) -> Option<String> {
         let stored = self.arrangement().stored_row(self.at(row)?, column);
-        Some(format!("^{}^{}^{column}", self.id(self.slot_at(row)?), self.id(stored)))
+        Some(["^", &self.id(self.slot_at(row)?), "^", &self.id(stored), "^", column].concat())
     }
 
     /// Returns the row or column in the slot that an untagged anchor points to.

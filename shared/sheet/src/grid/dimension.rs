@@ -10,7 +10,6 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::fmt::Write;
 use std::hash::{Hash, Hasher};
 use std::iter::once;
 use std::ops::Range;
@@ -200,8 +199,8 @@ impl Dimension {
     pub(crate) fn write_id(&self, line: DimensionKey, out: &mut String) {
         match line.checked_sub(NUMBERS_END) {
             None => {
-                // Writing to a string cannot fail.
-                let _ = write!(out, "{}{line}", self.axis.id_prefix());
+                out.push(self.axis.id_prefix());
+                out.push_str(itoa::Buffer::new().format(line));
             }
             Some(named) => out.push_str(&self.ids[named as usize]),
         }
@@ -210,7 +209,11 @@ impl Dimension {
     /// Returns the id for a key.
     pub fn id(&self, line: DimensionKey) -> Cow<'_, str> {
         match line.checked_sub(NUMBERS_END) {
-            None => Cow::Owned(format!("{}{line}", self.axis.id_prefix())),
+            None => {
+                let mut id = String::new();
+                self.write_id(line, &mut id);
+                Cow::Owned(id)
+            }
             Some(named) => Cow::Borrowed(&self.ids[named as usize]),
         }
     }

@@ -7,6 +7,7 @@
 //! - [`sort_log`]: the stored sorts. `permutation`: the resulting row order. `anchor`: the endpoints of
 //!   stored ranges.
 //! - `move_log`: the recent moves of rows and columns.
+//! - `search`: fast lookups in the row indexes.
 
 pub mod address;
 pub(crate) mod anchor;
@@ -20,5 +21,6 @@ pub(crate) mod order;
 pub mod outline;
 pub(crate) mod permutation;
 pub(crate) mod range;
+mod search;
 pub mod selection;
 pub mod sort_log;

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::dimension::DimensionKey;
+use super::search::partition_point_near;
 
 /// The order of a sheet's rows or columns.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -81,7 +82,8 @@ impl Order {
         }
         let position = position as u32;
         // A deleted run and the live run after it start at the same position. Pick the later run.
-        let run = self.runs.partition_point(|run| run.before <= position).checked_sub(1)?;
+        let run = partition_point_near(&self.runs, position as usize, |run| run.before <= position)
+            .checked_sub(1)?;
         let run = self.runs.get(run)?;
         Some(run.lines.start + (position - run.before))
     }
@@ -146,7 +148,8 @@ impl Order {
 
     fn run_position(&self, line: DimensionKey) -> Option<RunPosition> {
         let start = |run: &u32| self.runs[*run as usize].lines.start;
-        let at = self.by_line.partition_point(|run| start(run) <= line).checked_sub(1)?;
+        let at =
+            partition_point_near(&self.by_line, line as usize, |run| start(run) <= line).checked_sub(1)?;
         let run = self.by_line[at] as usize;
         let lines = &self.runs[run].lines;
         lines.contains(&line).then(|| (run, line - lines.start))

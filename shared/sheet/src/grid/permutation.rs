@@ -7,6 +7,7 @@ use std::sync::Arc;
 use foldhash::fast::FixedState;
 
 use super::dimension::DimensionKey;
+use super::search::partition_point_near;
 
 // Implementing `Eq` makes comparing two clones of the same `Arc` a constant-time operation.
 /// Maps each slot to the row it contains. A row that has not been moved by a sort is in the slot with the
@@ -72,7 +73,9 @@ impl Permutation {
 }
 
 fn look_up(pairs: &[(DimensionKey, DimensionKey)], key: DimensionKey) -> DimensionKey {
-    pairs.binary_search_by_key(&key, |pair| pair.0).map_or(key, |index| pairs[index].1)
+    let guess = pairs.first().map_or(0, |first| key.saturating_sub(first.0));
+    let index = partition_point_near(pairs, guess as usize, |pair| pair.0 < key);
+    pairs.get(index).filter(|pair| pair.0 == key).map_or(key, |pair| pair.1)
 }
 
 /// The combined result of all sorts in a sheet.
