@@ -17,7 +17,7 @@ fn main() -> io::Result<()> {
         .collect();
     names.sort();
     let bytes = |name: String| format!("include_bytes!({:?})", dist.join(name));
-    let mut code = String::from("/// The files of the application, with their compressed copies.\n");
+    let mut code = String::from("/// The web app's files and their compressed copies.\n");
     code.push_str("pub(super) static FILES: &[EmbeddedFile] = &[\n");
     let is_asset = |name: &&String| !name.starts_with('.') && *name != "index.html";
     for name in names.iter().filter(is_asset).filter(|name| !COPIES.iter().any(|end| name.ends_with(end))) {
@@ -27,7 +27,7 @@ fn main() -> io::Result<()> {
             "EmbeddedFile {{ name: {name:?}, plain: {plain}, gzip: {gzip}, brotli: {brotli} }},\n"
         ));
     }
-    code.push_str("];\n/// The page itself. `None` if the application was not built.\n");
+    code.push_str("];\n/// The web app's `index.html`, or `None` if the web app was not built.\n");
     let page = names.iter().any(|name| name == "index.html");
     let page =
         if page { format!("Some(include_str!({:?}))", dist.join("index.html")) } else { "None".into() };

@@ -3,7 +3,7 @@
 //!
 //! Prints the totals over all rounds as JSON. Run by `cargo xtask bench jobs`.
 
-#![allow(clippy::expect_used, reason = "a measurement that cannot go on ends")]
+#![allow(clippy::expect_used, reason = "the benchmark should abort on any failure")]
 
 #[path = "../tests/node/programs/client.rs"]
 mod client;

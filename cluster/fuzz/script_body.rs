@@ -31,7 +31,7 @@ impl ScriptHost for EchoHost {
 
     fn check(&mut self) -> Result<(), String> {
         self.0 = self.0.saturating_sub(1);
-        if self.0 == 0 { Err("ERR time is up".into()) } else { Ok(()) }
+        if self.0 == 0 { Err("ERR script timed out".into()) } else { Ok(()) }
     }
 }
 

@@ -23,7 +23,7 @@ rustidocs-node: a Redis-compatible cluster node
 usage: rustidocs-node [FILE.conf] [--NAME VALUE…]…     runs a node until SIGTERM
        rustidocs-node local [OPTIONS]                  runs several nodes that form a cluster
        rustidocs-node machine [OPTIONS]                runs the two nodes of `rustidocs-server --machine`
-       rustidocs-node rebalance --cluster HOST:PORT    spreads the slots of a cluster evenly
+       rustidocs-node rebalance --cluster HOST:PORT    distributes slots evenly across primaries
        rustidocs-node check DIR, repair DIR            find and repair damaged files
        rustidocs-node [local | machine | rebalance | repair] --help
        rustidocs-node --version
@@ -189,7 +189,7 @@ fn prepare(nodes: &[RawSettings]) -> Result<Signals, String> {
     }
     restrict_permissions(nodes)?;
     raise_file_limit(nodes.len() as u64 * (config.maxclients as u64 + OTHER_FILES));
-    Signals::install().map_err(|error| format!("cannot wait for signals: {error}"))
+    Signals::install().map_err(|error| format!("cannot listen for signals: {error}"))
 }
 
 /// Shuts down all nodes gracefully.

@@ -10,9 +10,9 @@ pub const USAGE: &str = "\
 usage: rustidocs-node check DIR     lists damaged files; exits with 1 if there are any
        rustidocs-node repair DIR    recovers each log up to its last good record
 
-DIR is the directory of a node that is not running, or the --data of a service.
+DIR is the data directory of a stopped node, or a service's --data directory.
 
-Replicas and nodes with an in-sync replica need no repair: start them, and they get the damaged
+Replicas and nodes with an in-sync replica need no repair: on startup, they restore the damaged
 slots from the other copy. Any other node serves all slots but the damaged ones until it is repaired.
 `repair` reports what was lost. The original files are kept next to the new ones, as NAME.damaged-TIME.";
 
@@ -39,7 +39,7 @@ pub fn run(repairs: bool, args: &[String]) -> Result<bool, String> {
         let RepairReport { notes, left } = done.map_err(|error| error.to_string())?;
         notes.iter().for_each(|note| println!("{note}"));
         if notes.iter().any(|note| note.contains("Lost: ")) {
-            println!("The lost writes may have revoked permissions. Check who has access now.");
+            println!("The lost writes may have included permission revocations. Review who has access.");
         }
         left.iter().for_each(|damage| println!("{damage}"));
         println!("{} is {}", store.display(), if left.is_empty() { "sound" } else { "damaged" });

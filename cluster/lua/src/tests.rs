@@ -24,7 +24,7 @@ impl ScriptHost for EchoHost {
 
     fn check(&mut self) -> Result<(), String> {
         self.checks_left = self.checks_left.saturating_sub(1);
-        if self.checks_left == 0 { Err("ERR time is up".into()) } else { Ok(()) }
+        if self.checks_left == 0 { Err("ERR script timed out".into()) } else { Ok(()) }
     }
 }
 
@@ -59,7 +59,7 @@ fn host_can_abort_script_at_any_point() {
         "local t = {1} for i = 1, 15 do t = {t, t, t} end return cmsgpack.pack(t)",
         "return string.find(string.rep('a', 2000), 'a*b')",
     ] {
-        assert!(run_with_budget(&mut interpreter, source, 50).contains("time is up"), "{source}");
+        assert!(run_with_budget(&mut interpreter, source, 50).contains("script timed out"), "{source}");
         assert_eq!(run_with_budget(&mut interpreter, "return 1 + 1", 50), ":2 ");
     }
 }

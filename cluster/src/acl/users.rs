@@ -60,7 +60,7 @@ impl Users {
         if let Some(file) = &config.aclfile {
             if let Some(directive) = settings.users.first() {
                 return Err(format!(
-                    "{}: define users in either the configuration or aclfile, not both",
+                    "{}: define users either in the configuration file or in aclfile, not both",
                     directive.location
                 ));
             }

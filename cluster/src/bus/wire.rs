@@ -86,7 +86,7 @@ impl<'p> PacketReader<'p> {
         let (term, version) = (self.epoch()?, self.u64()?);
         let count = usize::from(self.u8()?);
         if count > IN_SYNC_COPIES_MAX {
-            return Err(PacketError::Value("too many copies for an in-sync set"));
+            return Err(PacketError::Value("an in-sync set with too many members"));
         }
         let mut copies = BTreeSet::new();
         for _ in 0..count {

@@ -210,7 +210,7 @@ impl CommandGroup {
     }
 
     /// Creates a table row for a key command in this group.
-    #[allow(clippy::too_many_arguments, reason = "the columns of a table")]
+    #[allow(clippy::too_many_arguments, reason = "each argument is a column of the command table")]
     pub const fn row(
         self,
         name: &'static str,

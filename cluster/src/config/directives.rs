@@ -137,7 +137,7 @@ fn read(path: &Path, nesting: usize, directives: &mut Vec<Directive>) -> Result<
     let unreadable = |source| ConfigError::Unreadable { path: path.to_owned(), source };
     if nesting > INCLUDE_NESTING_MAX {
         return Err(unreadable(std::io::Error::other(format!(
-            "includes nested deeper than {INCLUDE_NESTING_MAX}"
+            "includes are nested more than {INCLUDE_NESTING_MAX} levels deep"
         ))));
     }
     let text = fs::read_to_string(path).map_err(unreadable)?;
@@ -223,7 +223,7 @@ mod tests {
         std::fs::write(&main, "port 1\nport \"2\n").unwrap();
         assert!(load_file("--port 7002").unwrap_err().to_string().contains("main.conf:2: >>> 'port \"2'"));
         std::fs::write(&main, format!("include {}\n", main.display())).unwrap();
-        assert!(load_file("--port 7002").unwrap_err().to_string().contains("nested deeper"));
+        assert!(load_file("--port 7002").unwrap_err().to_string().contains("levels deep"));
         std::fs::remove_dir_all(&dir).unwrap();
     }
 }

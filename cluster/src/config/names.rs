@@ -69,28 +69,28 @@ const FIXED_ENTRIES: &str = "entries are limited to 32 arguments of 128 bytes";
 const FIXED_MIGRATION: &str = "slot migration limits are fixed";
 const FIXED_FORMS: &str = "encoding thresholds are fixed at the redis-server defaults";
 const FREEING: &str = "large values are always freed without blocking other clients";
-const NO_ARRAYS: &str = "there is no array type";
+const NO_ARRAYS: &str = "the array type is not supported";
 const NO_CPULIST: &str = "threads are not pinned to CPUs";
-const NO_CRASH_LOG: &str = "there is no crash report";
+const NO_CRASH_LOG: &str = "crash reports are not generated";
 const NO_DEFRAG: &str = "memory is not defragmented";
 const NO_HZ: &str = "each periodic task has its own interval";
-const NO_IDMP: &str = "XADD has no IDMP";
+const NO_IDMP: &str = "XADD does not support the IDMP option";
 const NO_OOM_SCORE: &str = "the OOM killer score is never adjusted";
 const NO_RDB: &str = "data is persisted in the log (appendonly), not in RDB files";
 const NO_REPLICA_ADDRESS: &str = "a primary reports the address that a replica connects from";
-const NO_SYSLOG: &str = "messages go to logfile, or to standard output";
+const NO_SYSLOG: &str = "log messages are written to logfile or standard output";
 const NO_TITLE: &str = "the process title is never changed";
 const NO_KEY_PASSWORD: &str = "encrypted key files are not supported; protect the key with file permissions";
-const ONE_ADDRESS: &str =
-    "clients and nodes learn the same address: cluster-announce-ip, cluster-announce-hostname";
-const ONE_LOG_FORMAT: &str = "the event log has one format";
+const ONE_ADDRESS: &str = "the same address is announced to clients and nodes; see cluster-announce-ip and \
+     cluster-announce-hostname";
+const ONE_LOG_FORMAT: &str = "the server log format is not configurable";
 const PLAIN_TCP: &str = "connections use plain TCP or a Unix socket";
-const OWN_LOG: &str = "the log uses its own format and file names, in appenddirname";
+const OWN_LOG: &str = "the log is stored in appenddirname with its own format and file names";
 const OWN_THREADS: &str = "each thread handles both I/O and commands for its connections";
 const SAVES_AT_END: &str = "the log is always flushed before shutdown";
 const SAFE_CIPHERS: &str = "only secure ciphers are offered, strongest first";
 const SYNC_BY_LOG: &str = "replicas catch up from the log files";
-const TLS_SESSIONS: &str = "sessions are resumed from a small cache of a fixed size";
+const TLS_SESSIONS: &str = "sessions are resumed from a small fixed-size cache";
 
 /// Every setting, sorted by name.
 #[rustfmt::skip]
@@ -108,7 +108,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("active-expire-effort", Int(0, I32), "1", Live, Tuning("expired keys are removed when they are due, not by sampling")),
     SettingSpec("activedefrag", Bool, "no", Live, Tuning(NO_DEFRAG)),
     SettingSpec("activerehashing", Bool, "yes", Live, Tuning("hash tables grow incrementally with each write")),
-    SettingSpec("always-show-logo", Bool, "no", Start, Tuning("there is no logo")),
+    SettingSpec("always-show-logo", Bool, "no", Start, Tuning("no logo is printed at startup")),
     SettingSpec("aof-disable-auto-gc", Bool, "no", Live, Idle("obsolete log files are always removed")),
     SettingSpec("aof-load-corrupt-tail-max-size", Memory(i64::MAX as u64), "0", Live, Idle("a damaged log is repaired from a replica, or by rustidocs-node repair")),
     SettingSpec("aof-load-truncated", Bool, "yes", Live, Works),
@@ -142,12 +142,12 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("cluster-announce-client-port", Int(0, 65_535), "0", Live, Missing(ONE_ADDRESS)),
     SettingSpec("cluster-announce-client-tls-port", Int(0, 65_535), "0", Live, Missing(ONE_ADDRESS)),
     SettingSpec("cluster-announce-hostname", Text, "", Live, Works),
-    SettingSpec("cluster-announce-human-nodename", Text, "", Live, Tuning("nodes are logged by id")),
+    SettingSpec("cluster-announce-human-nodename", Text, "", Live, Tuning("log messages identify nodes by ID")),
     SettingSpec("cluster-announce-ip", Text, "", Live, Works),
     SettingSpec("cluster-announce-port", Int(0, 65_535), "0", Live, Works),
     SettingSpec("cluster-announce-tls-port", Int(0, 65_535), "0", Live, Works),
     SettingSpec("cluster-blacklist-ttl", Int(0, I32), "60", Live, Idle("a forgotten node is banned for a fixed time")),
-    SettingSpec("cluster-compatibility-sample-ratio", Int(0, 100), "0", Live, Idle("commands are not checked for cluster mode")),
+    SettingSpec("cluster-compatibility-sample-ratio", Int(0, 100), "0", Live, Idle("commands are not checked for cluster compatibility")),
     SettingSpec("cluster-config-file", Text, "nodes.conf", Start, Works),
     SettingSpec("cluster-config-save-behavior", OneOf(&["sync", "best-effort"]), "sync", Live, Idle("votes are always synced to disk before they take effect")),
     SettingSpec("cluster-databases", Int(1, Database::COUNT_MAX as i64), "1", Start, Works),
@@ -165,7 +165,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("cluster-slot-migration-handoff-max-lag-bytes", Memory(i64::MAX as u64), "1048576", Live, Tuning(FIXED_MIGRATION)),
     SettingSpec("cluster-slot-migration-log-max-len", Int(0, I32), "1000", Live, Tuning(FIXED_MIGRATION)),
     SettingSpec("cluster-slot-migration-write-pause-timeout", Int(0, I32), "10000", Live, Tuning(FIXED_MIGRATION)),
-    SettingSpec("cluster-slot-stats-enabled", Bool, "no", Live, Idle("CLUSTER SLOT-STATS counts only keys; HOTKEYS finds the busy ones")),
+    SettingSpec("cluster-slot-stats-enabled", Bool, "no", Live, Idle("CLUSTER SLOT-STATS only reports key counts; use HOTKEYS to find hot keys")),
     SettingSpec("commandlog-large-reply-max-len", Int(0, I32), "128", Live, Works),
     SettingSpec("commandlog-large-request-max-len", Int(0, I32), "128", Live, Works),
     SettingSpec("commandlog-reply-larger-than", Int(-1, i64::MAX), "1048576", Live, Works),
@@ -182,10 +182,10 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("dual-channel-replication-enabled", Bool, "no", Live, Tuning(SYNC_BY_LOG)),
     SettingSpec("dynamic-hz", Bool, "yes", Live, Tuning(NO_HZ)),
     SettingSpec("enable-debug-command", OneOf(&["no", "yes", "local"]), "yes", Start, Works),
-    SettingSpec("enable-module-command", OneOf(&["no", "yes", "local"]), "no", Start, Idle("there are no modules")),
+    SettingSpec("enable-module-command", OneOf(&["no", "yes", "local"]), "no", Start, Idle("modules are not supported")),
     SettingSpec("enable-protected-configs", OneOf(&["no", "yes", "local"]), "no", Start, Idle("protected settings cannot be changed at runtime")),
     SettingSpec("events-per-io-thread", Int(0, I32), "2", Live, Tuning(OWN_THREADS)),
-    SettingSpec("extended-redis-compatibility", Bool, "yes", Live, Tuning("replies always use the name Redis wherever Redis does")),
+    SettingSpec("extended-redis-compatibility", Bool, "yes", Live, Tuning("Redis-compatible replies always use the name Redis")),
     SettingSpec("hash-max-listpack-entries", Memory(i64::MAX as u64), "512", Live, Tuning(FIXED_FORMS)),
     SettingSpec("hash-max-listpack-value", Memory(i64::MAX as u64), "64", Live, Tuning(FIXED_FORMS)),
     SettingSpec("hash-seed", Text, "", Start, Missing("SCAN order differs per process; use CLUSTERSCAN to continue across a failover")),
@@ -195,7 +195,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("http-port", Int(0, 65_535), "0", Start, Works),
     SettingSpec("hz", Int(0, I32), "10", Live, Tuning(NO_HZ)),
     SettingSpec("ignore-warnings", Text, "", Start, Tuning("warnings cannot be disabled individually")),
-    SettingSpec("import-mode", Bool, "no", Live, Missing("a primary always expires and evicts keys; REPLICAOF replicates from another server")),
+    SettingSpec("import-mode", Bool, "no", Live, Missing("a primary always expires and evicts keys; use REPLICAOF to import from another server")),
     SettingSpec("io-threads", Int(0, 128), "0", Start, Works),
     SettingSpec("io-threads-do-reads", Bool, "yes", Start, Tuning(OWN_THREADS)),
     SettingSpec("jemalloc-bg-thread", Bool, "no", Live, Tuning("the allocator has no background thread")),
@@ -219,15 +219,15 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("log-timestamp-format", OneOf(&["legacy", "iso8601", "milliseconds"]), "iso8601", Live, Idle(ONE_LOG_FORMAT)),
     SettingSpec("logfile", Text, "", Start, Works),
     SettingSpec("loglevel", OneOf(&["debug", "verbose", "notice", "warning", "nothing"]), "notice", Live, Works),
-    SettingSpec("lookahead", Int(1, I32), "16", Live, Tuning("keys are prefetched in batches of a fixed size")),
+    SettingSpec("lookahead", Int(1, I32), "16", Live, Tuning("keys are prefetched in fixed-size batches")),
     SettingSpec("masterauth", Text, "", Live, Works),
     SettingSpec("masteruser", Text, "", Live, Works),
     SettingSpec("max-new-connections-per-cycle", Int(1, 1_000), "10", Live, Tuning(OWN_THREADS)),
     SettingSpec("max-new-tls-connections-per-cycle", Int(1, 1_000), "1", Live, Tuning(OWN_THREADS)),
     SettingSpec("maxclients", Int(1, I32), "10000", Live, Works),
     SettingSpec("maxmemory", Memory(u64::MAX), "0", Live, Works),
-    SettingSpec("maxmemory-clients", Text, "0", Live, Missing("memory is limited per client: client-output-buffer-limit, client-query-buffer-limit")),
-    SettingSpec("maxmemory-eviction-tenacity", Int(0, I32), "10", Live, Tuning("keys are evicted until there is room")),
+    SettingSpec("maxmemory-clients", Text, "0", Live, Missing("memory is limited per client; see client-output-buffer-limit and client-query-buffer-limit")),
+    SettingSpec("maxmemory-eviction-tenacity", Int(0, I32), "10", Live, Tuning("eviction always continues until enough memory is free")),
     SettingSpec("maxmemory-policy", OneOf(POLICIES), "noeviction", Live, Works),
     SettingSpec("maxmemory-samples", Int(0, I32), "5", Live, Works),
     SettingSpec("metrics-token", Text, "", Live, Works),
@@ -237,13 +237,13 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("min-string-size-avoid-copy-reply", Int(0, I32), "16384", Live, Tuning(OWN_THREADS)),
     SettingSpec("min-string-size-avoid-copy-reply-threaded", Int(0, I32), "65536", Live, Tuning(OWN_THREADS)),
     SettingSpec("mptcp", Bool, "no", Start, Idle(PLAIN_TCP)),
-    SettingSpec("no-appendfsync-on-rewrite", Bool, "no", Live, Tuning("the log is synced while it is rewritten, too")),
+    SettingSpec("no-appendfsync-on-rewrite", Bool, "no", Live, Tuning("the log is still synced to disk during a rewrite")),
     SettingSpec("notify-keyspace-events", Events, "", Live, Works),
     SettingSpec("oom-score-adj", OneOf(&["no", "yes", "relative", "absolute"]), "no", Live, Tuning(NO_OOM_SCORE)),
     SettingSpec("oom-score-adj-values", Words(3), "0 200 800", Live, Tuning(NO_OOM_SCORE)),
     SettingSpec("pidfile", Text, "", Start, Works),
     SettingSpec("port", Int(0, 65_535), "6379", Start, Works),
-    SettingSpec("prefetch-batch-max-size", Int(0, 128), "16", Live, Tuning("keys are prefetched in batches of a fixed size")),
+    SettingSpec("prefetch-batch-max-size", Int(0, 128), "16", Live, Tuning("keys are prefetched in fixed-size batches")),
     SettingSpec("proc-title-template", Text, "{title} {listen-addr} {server-mode}", Live, Tuning(NO_TITLE)),
     SettingSpec("propagation-error-behavior", OneOf(&["ignore", "panic", "panic-on-replicas"]), "ignore", Live, Idle("a replica that cannot apply a write disconnects and resyncs")),
     SettingSpec("protected-mode", Bool, "yes", Live, Works),
@@ -274,7 +274,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("replica-announce-port", Int(0, I32), "0", Live, Missing(NO_REPLICA_ADDRESS)),
     SettingSpec("replica-announced", Bool, "yes", Live, Missing(NO_REPLICA_ADDRESS)),
     SettingSpec("replica-full-sync-buffer-limit", Memory(i64::MAX as u64), "0", Live, Tuning(SYNC_BY_LOG)),
-    SettingSpec("replica-ignore-disk-write-errors", Bool, "no", Live, Idle("a replica whose disk fails reports the failure and is not counted")),
+    SettingSpec("replica-ignore-disk-write-errors", Bool, "no", Live, Idle("a replica always reports disk errors and then no longer counts as a healthy replica")),
     SettingSpec("replica-ignore-maxmemory", Bool, "yes", Live, Missing("a replica mirrors its primary and never evicts keys itself")),
     SettingSpec("replica-lazy-flush", Bool, "no", Live, Tuning(FREEING)),
     SettingSpec("replica-priority", Int(0, I32), "100", Live, Works),
@@ -297,8 +297,8 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("slowlog-entry-max-string-len", Memory(i64::MAX as u64), "128", Live, Idle(FIXED_ENTRIES)),
     SettingSpec("slowlog-log-slower-than", Int(-1, i64::MAX), "10000", Live, Works),
     SettingSpec("slowlog-max-len", Int(0, I32), "128", Live, Works),
-    SettingSpec("socket-mark-id", Int(0, I32), "0", Start, Missing("sockets are not marked")),
-    SettingSpec("stop-writes-on-bgsave-error", Bool, "yes", Live, Tuning("writes are always refused while the log cannot be written")),
+    SettingSpec("socket-mark-id", Int(0, I32), "0", Start, Missing("socket marking is not supported")),
+    SettingSpec("stop-writes-on-bgsave-error", Bool, "yes", Live, Tuning("writes are always rejected while the log is not writable")),
     SettingSpec("stream-idmp-duration", Int(1, I32), "100", Live, Tuning(NO_IDMP)),
     SettingSpec("stream-idmp-maxsize", Int(1, I32), "100", Live, Tuning(NO_IDMP)),
     SettingSpec("stream-node-max-bytes", Memory(i64::MAX as u64), "4096", Live, Tuning(FIXED_FORMS)),
@@ -313,7 +313,7 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("tls-auth-clients", OneOf(&["no", "yes", "optional"]), "yes", Live, Works),
     SettingSpec("tls-auth-clients-user", OneOf(&["off", "cn", "uri"]), "off", Live, Missing("certificates are not mapped to users; clients must send AUTH")),
     SettingSpec("tls-auto-reload-interval", Int(0, I32), "0", Live, Tuning("certificates are always reloaded when their files change")),
-    SettingSpec("tls-ca-cert-dir", Text, "", Live, Missing("CA certificates are read from one file: tls-ca-cert-file")),
+    SettingSpec("tls-ca-cert-dir", Text, "", Live, Missing("CA certificates are only read from tls-ca-cert-file")),
     SettingSpec("tls-ca-cert-file", Text, "", Live, Works),
     SettingSpec("tls-cert-file", Text, "", Live, Works),
     SettingSpec("tls-ciphers", Text, "", Live, Idle(SAFE_CIPHERS)),
@@ -334,9 +334,9 @@ pub static ROWS: &[SettingSpec] = &[
     SettingSpec("tls-session-caching", Bool, "yes", Live, Idle(TLS_SESSIONS)),
     SettingSpec("tracking-table-max-keys", Int(0, i64::MAX), "1000000", Live, Works),
     SettingSpec("unixsocket", Text, "", Start, Works),
-    SettingSpec("unixsocketgroup", Text, "", Start, Missing("the socket has the group of the process, or of a directory with the setgid bit")),
+    SettingSpec("unixsocketgroup", Text, "", Start, Missing("the socket inherits its group from the process, or from its directory if the setgid bit is set")),
     SettingSpec("unixsocketperm", Permissions, "0", Start, Works),
-    SettingSpec("vset-force-single-threaded-execution", Bool, "no", Live, Tuning("there are no vector sets")),
+    SettingSpec("vset-force-single-threaded-execution", Bool, "no", Live, Tuning("vector sets are not supported")),
     SettingSpec("zset-max-listpack-entries", Int(0, I32), "128", Live, Tuning(FIXED_FORMS)),
     SettingSpec("zset-max-listpack-value", Memory(i64::MAX as u64), "64", Live, Tuning(FIXED_FORMS)),
 ];

@@ -287,8 +287,8 @@ impl Config {
             len_max: size(len_max),
         };
         if !yes("appendonly") && !text("save").is_empty() {
-            let reason = "snapshots are not supported: appendonly yes persists every write; save \"\" with \
-                 appendonly no disables persistence";
+            let reason = "snapshots are not supported: use appendonly yes to persist every write, or \
+                 save \"\" with appendonly no to disable persistence";
             return Err(("save", reason.into()));
         }
         let announced = text("cluster-announce-ip");

@@ -17,7 +17,7 @@ pub enum LinkId {
 
 /// An input to the engine.
 #[derive(Debug, Clone)]
-#[expect(clippy::large_enum_variant, reason = "made and taken at once, never kept")]
+#[expect(clippy::large_enum_variant, reason = "events are consumed immediately and never stored")]
 pub enum EngineEvent {
     /// A timer tick, about every [`super::engine::TICK_MS`].
     Tick,

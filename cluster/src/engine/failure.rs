@@ -35,7 +35,7 @@ impl Engine {
             return;
         }
         member.health = Health::Failed { since: now };
-        tracing::warn!(%id, "FAIL: unreachable from a majority");
+        tracing::warn!(%id, "FAIL: a majority cannot reach the node");
         self.mark_changed();
         if i_vote {
             self.broadcast(&Message::Fail(id));
@@ -50,7 +50,7 @@ impl Engine {
         let Some(member) = self.topology.member_mut(id) else { return };
         if member.has_joined() && !matches!(member.health, Health::Failed { .. }) {
             member.health = Health::Failed { since: now };
-            tracing::warn!(%id, "FAIL: unreachable from a majority, as reported by a peer");
+            tracing::warn!(%id, "FAIL: a peer reported that a majority cannot reach the node");
             self.mark_changed();
         }
     }

@@ -249,7 +249,7 @@ impl Engine {
         if let Some(member) = self.topology.member_mut(id) {
             member.contact.pong_received = Some(now);
             member.contact.ping_sent = None;
-            debug_assert!(member.stage == JoinStage::Joined, "identify ends the handshake");
+            debug_assert!(member.stage == JoinStage::Joined, "`identify` must complete the handshake");
         }
         self.maybe_clear_failure(id, now);
     }

@@ -48,7 +48,7 @@ pub struct Object {
 
 const CLOCK_BITS: u32 = 24;
 const CLOCK_MASK: u64 = (1 << CLOCK_BITS) - 1;
-const _: () = assert!(size_of::<Object>() <= 80, "the next size class adds 16 bytes per key");
+const _: () = assert!(size_of::<Object>() <= 80, "a larger `Object` would cost 16 more bytes per key");
 
 impl KeyEntry {
     /// Creates a string key.

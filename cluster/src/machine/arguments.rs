@@ -12,8 +12,8 @@ use crate::rebalance::arguments::parse_address;
 pub const USAGE: &str = "\
 usage: rustidocs-node machine FILE.conf --name HOST --port 7000 --dir DIR --seed HOST:PORT…
 
-Runs the two nodes of a machine, in a cluster that assigns slots and replicas automatically.
-`rustidocs-server --machine` starts this, with a FILE.conf that sets the password and certificates.
+Runs this machine's two nodes in a cluster that assigns slots and replicas automatically.
+`rustidocs-server --machine` runs this command with a FILE.conf that sets the password and certificates.
 New nodes contact the seeds. The first seed's machine creates the cluster if no other seed has one.";
 
 /// The parsed arguments of `machine`.
@@ -57,7 +57,7 @@ fn node_settings(file: &str, name: &str, port: u16, dir: &Path) -> Result<RawSet
     let port = port.to_string();
     let dir = dir.join(&port);
     let own = [
-        ["--dir", dir.to_str().ok_or("--dir is not UTF-8")?],
+        ["--dir", dir.to_str().ok_or("--dir is not valid UTF-8")?],
         ["--port", "0"],
         ["--tls-port", &port],
         ["--tls-cluster", "yes"],

@@ -121,12 +121,12 @@ fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
         // connected to each other yet.
         if nodes.len() != usize::from(MACHINE_NODES) && peers.len() > 1 {
             return Err(format!(
-                "found {} nodes named {}, expected {MACHINE_NODES}",
+                "found {} nodes on machine {}, expected {MACHINE_NODES}",
                 nodes.len(),
                 peer.machine
             ));
         } else if nodes.iter().any(|it| it.is_leaving != peer.is_leaving) {
-            return Err(format!("only one node of {} is leaving", peer.machine));
+            return Err(format!("only one of the nodes on {} is leaving the cluster", peer.machine));
         }
     }
     if topology.assigned_count() == SLOTS { Ok(peers) } else { Err("some slots have no owner".into()) }

@@ -292,7 +292,7 @@ impl Replication {
             });
             self.is_author.store(recorded.is_ok() && !log.is_damaged(), Ordering::Relaxed);
             if let Err(error) = recorded {
-                tracing::warn!(%error, "cannot record the new log writer; replicas will be rejected");
+                tracing::warn!(%error, "cannot record this node as the log writer; rejecting replicas");
             }
         }
         // Do this before accepting writes, to invalidate any state cached earlier.

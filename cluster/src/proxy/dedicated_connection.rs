@@ -120,7 +120,7 @@ impl DedicatedConnection {
                 Ok(replies) => return Ok(replies),
                 Err(error) => error.to_string(),
             },
-            () = late => "the owner is not responding".to_owned(),
+            () = late => "the slot owner is not responding".to_owned(),
             why = owner::wait_until_slotless(node, address) => why,
         };
         Err(Failure::Unknown(format!("{address}: {why}")))

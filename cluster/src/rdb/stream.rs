@@ -129,7 +129,7 @@ fn read_entries(
 }
 
 fn read_group(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<ConsumerGroup, Error> {
-    const MISPLACED: Error = Error::Damaged("a pending entry does not belong to exactly one consumer");
+    const MISPLACED: Error = Error::Damaged("a pending entry must belong to exactly one consumer");
     let last_id = read_id(input)?;
     let entries_read =
         if layout >= StreamLayout::WithCounters { non_negative(input.length()?) } else { None };

@@ -34,5 +34,7 @@ async fn list(arguments: &RebalanceArgs, node: &(String, u16), words: &[&str]) -
 }
 
 fn text(value: Option<&Value>) -> Result<&str, String> {
-    value.and_then(Value::as_str).ok_or_else(|| "a library or a user is not UTF-8: copy it manually".into())
+    value
+        .and_then(Value::as_str)
+        .ok_or_else(|| "a function library or ACL user is not valid UTF-8: copy it manually".into())
 }

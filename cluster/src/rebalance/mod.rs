@@ -55,7 +55,7 @@ pub async fn run(arguments: RebalanceArgs) -> Result<(), String> {
         let until = Instant::now() + Duration::from_millis(JOIN_MS);
         while !(survey.contains_all(&added) && survey.has_converged().await) {
             if Instant::now() >= until {
-                return Err("timed out waiting for all nodes to discover the new ones".into());
+                return Err("timed out waiting for the cluster to discover the new nodes".into());
             }
             time::sleep(Duration::from_millis(LOOK_MS)).await;
             survey = ClusterOverview::fetch(&arguments).await?;

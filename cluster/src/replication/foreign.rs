@@ -196,8 +196,9 @@ impl<'f> Follower<'f> {
         self.import.check(&snapshot).map_err(fatal_error)?;
         let is_known = self.position.as_ref().is_some_and(|(id, _)| *id == position.0);
         if snapshot.entries.is_empty() && !node.keyspace.is_empty() && !is_known && !self.may_replace {
-            let why = "the primary has no keys (it may have restarted without its files), but this node does";
-            return Err(fatal_error(format!("{why}. Run REPLICAOF again to drop them")));
+            let why =
+                "this node has keys, but the primary is empty (it may have restarted without its data files)";
+            return Err(fatal_error(format!("{why}. Run REPLICAOF again to discard this node's keys")));
         }
         Ok((connection, Some((position, snapshot))))
     }

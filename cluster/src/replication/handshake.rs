@@ -162,7 +162,7 @@ fn local_offsets(node: &Node, store: &Store) -> Offsets {
     let digests = &node.replication.digests;
     let comes_whole = |range| store.is_receiving(range) || digests.is_repair_requested(range);
     for (range, end) in ends.iter_mut().enumerate().filter(|(range, _)| comes_whole(*range)) {
-        tracing::debug!(range, "has an incomplete or different copy of this range");
+        tracing::debug!(range, "the local copy of this range is incomplete or has diverged");
         *end = INCOMPLETE;
     }
     ends

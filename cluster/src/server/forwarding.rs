@@ -245,8 +245,8 @@ impl RequestBatch<'_> {
             return Ok(());
         }
         Err(CommandError::owned(format!(
-            "ERR cluster-proxy: '{}' would apply only to this node, not the cluster. Send it to \
-             each primary, after CLIENT PROXY ON",
+            "ERR cluster-proxy: '{}' would apply only to this node, not the cluster. Connect to each \
+             primary, run CLIENT PROXY ON, then send the command",
             spec.name
         )))
     }
@@ -364,8 +364,8 @@ impl RequestBatch<'_> {
         if let Some((found, _)) = transaction.queue.iter().find(stranger) {
             session.watch.clear(&self.node.keyspace);
             return Err(CommandError::owned(format!(
-                "EXECABORT Transaction discarded because of: cluster-proxy: another node would execute it, \
-                 and '{}' applies to this one",
+                "EXECABORT Transaction discarded because of: cluster-proxy: the transaction would be \
+                 forwarded to another node, but '{}' must run on this node",
                 found.spec.name
             )));
         }

@@ -78,9 +78,9 @@ async fn process_claims(node: &Node, bus: &Bus, mut pending: Vec<PendingClaim>) 
         match &known {
             _ if made.contains(&claim.id) => {}
             Err(why) if late => report_failure(&claim, why),
-            _ if late => report_failure(&claim, "its owner is not responding"),
+            _ if late => report_failure(&claim, "the slot owner is not responding"),
             _ if is_open => left.push(claim),
-            _ => report_failure(&claim, "its owner still has keys in it, or the claim was withdrawn"),
+            _ => report_failure(&claim, "the owner still has keys in the slot, or the claim was withdrawn"),
         }
     }
     left

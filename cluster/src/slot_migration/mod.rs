@@ -110,7 +110,9 @@ pub async fn complete_transfers(node: Arc<Node>) {
             };
             match completed {
                 Ok(Ok(_)) => tracing::info!(transfer = %id, "completed a slot transfer"),
-                Ok(Err(why)) | Err(why) => tracing::debug!(transfer = %id, why, "not completed yet"),
+                Ok(Err(why)) | Err(why) => {
+                    tracing::debug!(transfer = %id, why, "the slot transfer is not complete yet")
+                }
             }
         }
     }

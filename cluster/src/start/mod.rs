@@ -308,7 +308,8 @@ fn join(
         match listener::bind(config, bus::port(config, second)) {
             Ok((more, _)) => listeners.extend(more),
             Err(error) => {
-                tracing::warn!(%error, "nodes that knew this one before `tls-cluster` was enabled may be unable to reach it")
+                tracing::warn!(%error, "peers that discovered this node before `tls-cluster` was enabled \
+                     may be unable to reach it")
             }
         }
     }

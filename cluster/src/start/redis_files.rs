@@ -77,7 +77,9 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let passed_over = folder.join("not-imported");
     if node.replication.is_replica() {
         if was_interrupted {
-            return Err(error_for(first)("its import was interrupted. Start this node as a primary first"));
+            return Err(error_for(first)(
+                "a previous import was interrupted. Start this node as a primary first",
+            ));
         }
         tracing::warn!(file = %first.display(), "skipping import: a replica gets its data from its primary");
         // The files must not block startup once the node has become a primary.
@@ -150,7 +152,7 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
     }
     if files.is_empty() {
         return Err(error_for(found)(format!(
-            "there is no {}.manifest: see appendfilename",
+            "{}.manifest was not found: check the appendfilename setting",
             config.appendfilename
         )));
     }

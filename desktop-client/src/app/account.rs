@@ -207,7 +207,7 @@ pub(super) fn open(
 }
 
 impl Panel<Account> {
-    #[expect(clippy::unnecessary_wraps, reason = "used as the tail call of button handlers")]
+    #[expect(clippy::unnecessary_wraps, reason = "button handlers return this result directly")]
     fn open_link(&self, link: PageAddress) -> PanelResult {
         self.parts.to.emit(AppMsg::SignIn(link, true));
         self.window.close();

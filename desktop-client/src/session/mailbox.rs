@@ -85,7 +85,7 @@ impl Mailbox {
     /// An empty mailbox.
     #[expect(
         clippy::new_without_default,
-        reason = "a default would create a disconnected mailbox by accident"
+        reason = "`Default` would make it easy to create a disconnected mailbox by accident"
     )]
     pub fn new() -> Mailbox {
         Mailbox { shared: Arc::default() }

@@ -17,7 +17,7 @@ pub(crate) async fn upload(target: &TargetDocument, typed: &[u8]) -> String {
         if ClientReplica::from_updates(document).text() == text {
             return text;
         }
-        assert!(Instant::now() < deadline, "the server does not have the text");
+        assert!(Instant::now() < deadline, "the server did not receive the text");
     }
 }
 

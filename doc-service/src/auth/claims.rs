@@ -133,7 +133,9 @@ impl Claims {
                 let id = string_claim(raw_claims, "jti", "jti must be a string")?;
                 Some(id.ok_or(TokenValidationError::Claim("jti is required for links"))?)
             }
-            Some(_) => return Err(TokenValidationError::Claim("link must be true, and requires document")),
+            Some(_) => {
+                return Err(TokenValidationError::Claim("link must be true and requires the document claim"));
+            }
         };
         if begins.is_some_and(|begins| begins > now_s + CLOCK_SKEW_S) {
             return Err(TokenValidationError::Early);

@@ -49,7 +49,7 @@ fn errors_identify_the_invalid_claim() {
         (json!({ "role": "read", "document": "a", "documents": ["b"] }), "exactly one"),
         (json!({ "role": "read", "documents": "a" }), "must be a list"),
         (json!({ "role": "read", "documents": ["a", "b*"] }), "must be a list"),
-        (json!({ "documents": ["a"], "role": "read", "link": true, "jti": "1" }), "requires document"),
+        (json!({ "documents": ["a"], "role": "read", "link": true, "jti": "1" }), "document claim"),
         (json!({ "document": "a" }), "role is missing"),
         (json!({ "document": "a", "role": "owner" }), "role must be"),
         (json!({ "document": "a", "role": ["admin"] }), "role must be a string"),
@@ -58,7 +58,7 @@ fn errors_identify_the_invalid_claim() {
         (json!({ "document": "a", "role": "read", "exp": "tomorrow" }), "exp must be a timestamp"),
         (json!({ "document": "a", "role": "read", "exp": -1 }), "exp must be a timestamp"),
         (json!({ "document": "a", "role": "read", "link": true }), "jti is required"),
-        (json!({ "workspace": "a", "role": "read", "link": true, "jti": "1" }), "requires document"),
+        (json!({ "workspace": "a", "role": "read", "link": true, "jti": "1" }), "document claim"),
     ] {
         let refused = read(raw_claims.clone()).unwrap_err().to_string();
         assert!(refused.contains(words), "{raw_claims}: {refused}");

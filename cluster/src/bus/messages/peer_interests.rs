@@ -59,7 +59,7 @@ impl PeerInterests {
         match update {
             InterestUpdate::Full(topics) => self.replace(topics),
             InterestUpdate::Changes(_) if !self.is_known() => {
-                return Err(PacketError::Value("changes to unannounced subscriptions"));
+                return Err(PacketError::Value("subscription changes sent before the initial list"));
             }
             InterestUpdate::Changes(changes) => {
                 changes.iter().for_each(|&(topic, wanted)| self.change(topic, wanted))

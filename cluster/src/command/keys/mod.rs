@@ -57,7 +57,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     GENERIC.row("delmatch", 4, WRITE | NO_MULTI | WHOLE_SLOT, ONE_KEY, "7.0.0", "Removes a batch of matching keys from one slot (used by INVALIDATE).", scan::delmatch),
     GENERIC.row("keys", 2, READ | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Returns all keys whose names match a pattern.", scan::keys),
     GENERIC.row("randomkey", 1, READ | WALKS, KeySpec::None, "1.0.0", "Returns a random key name.", scan::randomkey),
-    CommandGroup::Server.row("dbsize", 1, READ | FAST | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Counts the keys.", scan::dbsize),
+    CommandGroup::Server.row("dbsize", 1, READ | FAST | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Returns the number of keys.", scan::dbsize),
     CommandGroup::Server.row("flushall", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys.", flush::flushall),
     CommandGroup::Server.row("flushdb", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys from the database.", flush::flushdb),
     CommandGroup::Server.row("swapdb", 3, WRITE | FAST | WHOLE, KeySpec::None, "4.0.0", "Swaps two databases.", databases::swapdb),

@@ -37,7 +37,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     LIST.row("lindex", 3, READ, ONE_KEY, "1.0.0", "Returns the element at an index of a list.", lindex),
     LIST.row("lrange", 4, READ, ONE_KEY, "1.0.0", "Returns a range of list elements.", lrange),
     LIST.row("lset", 4, WRITE | DENY_OOM, ONE_KEY, "1.0.0", "Replaces the element at an index of a list.", lset),
-    LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "2.2.0", "Inserts an element before or after another.", linsert),
+    LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "2.2.0", "Inserts an element before or after another list element.", linsert),
     LIST.row("lrem", 4, WRITE, ONE_KEY, "1.0.0", "Removes matching elements from a list.", lrem),
     LIST.row("ltrim", 4, WRITE, ONE_KEY, "1.0.0", "Trims a list to the specified range.", ltrim),
     LIST.row("lpos", -3, READ, ONE_KEY, "6.0.6", "Returns the indices of matching elements in a list.", lpos),

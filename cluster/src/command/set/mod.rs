@@ -30,7 +30,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     SET.row("srem", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Removes members from a set.", srem),
     SET.row("smembers", 2, READ, ONE_KEY, "1.0.0", "Returns all members of a set.", smembers),
     SET.row("sismember", 3, READ | FAST, ONE_KEY, "1.0.0", "Returns whether a member is in a set.", sismember),
-    SET.row("smismember", -3, READ | FAST, ONE_KEY, "6.2.0", "Returns whether members are in a set.", smismember),
+    SET.row("smismember", -3, READ | FAST, ONE_KEY, "6.2.0", "Returns whether each given member is in a set.", smismember),
     SET.row("scard", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the number of members in a set.", scard),
     SET.row("spop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops random members from a set.", spop),
     SET.row("srandmember", -2, READ, ONE_KEY, "1.0.0", "Returns random members from a set.", srandmember),

@@ -38,18 +38,18 @@ const SORTED_SET: CommandGroup = CommandGroup::SortedSet;
 /// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    SORTED_SET.row("zadd", -4, ADD, ONE_KEY, "1.2.0", "Sets the scores of members.", add::zadd),
+    SORTED_SET.row("zadd", -4, ADD, ONE_KEY, "1.2.0", "Adds members to a sorted set, or updates their scores.", add::zadd),
     SORTED_SET.row("zincrby", 4, ADD, ONE_KEY, "1.2.0", "Increments the score of a member.", add::zincrby),
     SORTED_SET.row("zrem", -3, WRITE | FAST, ONE_KEY, "1.2.0", "Removes members.", zrem),
     SORTED_SET.row("zscore", 3, READ | FAST, ONE_KEY, "1.2.0", "Returns the score of a member.", zscore),
     SORTED_SET.row("zmscore", -3, READ | FAST, ONE_KEY, "6.2.0", "Returns the scores of members.", zmscore),
-    SORTED_SET.row("zcard", 2, READ | FAST, ONE_KEY, "1.2.0", "Returns the number of members.", zcard),
-    SORTED_SET.row("zrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, lowest first.", zrank),
-    SORTED_SET.row("zrevrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, highest first.", zrevrank),
+    SORTED_SET.row("zcard", 2, READ | FAST, ONE_KEY, "1.2.0", "Returns the number of members in a sorted set.", zcard),
+    SORTED_SET.row("zrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns a member's rank by ascending score.", zrank),
+    SORTED_SET.row("zrevrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns a member's rank by descending score.", zrevrank),
     SORTED_SET.row("zcount", 4, READ | FAST, ONE_KEY, "2.0.0", "Counts members in a range of scores.", range::zcount),
     SORTED_SET.row("zlexcount", 4, READ | FAST, ONE_KEY, "2.8.9", "Counts members in a lexicographical range.", range::zlexcount),
     SORTED_SET.row("zrange", -4, READ, ONE_KEY, "1.2.0", "Returns members in a range.", range::zrange),
-    SORTED_SET.row("zrangestore", -5, STORE, TWO_KEYS, "6.2.0", "Stores members in a range.", range::zrangestore),
+    SORTED_SET.row("zrangestore", -5, STORE, TWO_KEYS, "6.2.0", "Stores a range of members in a key.", range::zrangestore),
     SORTED_SET.row("zrevrange", -4, READ, ONE_KEY, "1.2.0", "Returns members by rank, highest first.", range::zrevrange),
     SORTED_SET.row("zrangebyscore", -4, READ, ONE_KEY, "1.0.5", "Returns members by score.", range::zrangebyscore),
     SORTED_SET.row("zrevrangebyscore", -4, READ, ONE_KEY, "2.2.0", "Returns members by score, highest first.", range::zrevrangebyscore),
@@ -71,7 +71,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     SORTED_SET.row("zunionstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the union of sorted sets.", algebra::zunionstore),
     SORTED_SET.row("zinterstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the intersection of sorted sets.", algebra::zinterstore),
     SORTED_SET.row("zdiffstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "6.2.0", "Stores the difference of sorted sets.", algebra::zdiffstore),
-    SORTED_SET.row("zrandmember", -2, READ, ONE_KEY, "6.2.0", "Returns random members.", zrandmember),
+    SORTED_SET.row("zrandmember", -2, READ, ONE_KEY, "6.2.0", "Returns random members from a sorted set.", zrandmember),
     SORTED_SET.row("zscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over members and scores.", zscan),
 ];
 

@@ -17,7 +17,7 @@ const HELP: &[&str] = &[
     "GROUPS <key>",
     "    Show the stream's consumer groups.",
     "CONSUMERS <key> <groupname>",
-    "    Show the consumers of a group of the stream.",
+    "    Show the consumers in a consumer group.",
     "HELP",
     "    Print this help.",
 ];

@@ -61,8 +61,8 @@ impl Engine {
             }
             Some(_) => {
                 tracing::warn!(
-                    "the log differs from the one this primary was elected with; not serving until a more \
-                     up-to-date replica is elected or you run CLUSTER FAILOVER TAKEOVER"
+                    "the log does not match the one this primary had when it was elected; requests are not \
+                     served until a more up-to-date replica is elected or you run CLUSTER FAILOVER TAKEOVER"
                 );
                 return;
             }

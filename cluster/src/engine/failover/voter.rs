@@ -143,7 +143,7 @@ impl Engine {
         let gone =
             primary.is_none_or(|primary| matches!(primary.health, Health::Failed { .. }) || !primary.serving);
         if !gone && !request.manual {
-            return Err("its primary has not failed");
+            return Err("the candidate's primary has not failed");
         }
         let newer_owner = |slot| {
             let owner = self.topology.owner(slot);
@@ -158,7 +158,7 @@ impl Engine {
             if request.manual {
                 self.withhold_promises(request.shard, now);
             }
-            return Err("already promised to another node");
+            return Err("this node has an outstanding promise to another node");
         }
         Ok(())
     }

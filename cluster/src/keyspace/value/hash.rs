@@ -16,7 +16,7 @@ const WITH_DEADLINES: u8 = 0x81;
 
 const _: () = assert!(
     size_of::<Hash>() == size_of::<ForwardPacked>(),
-    "the other encodings must not increase the size"
+    "`Hash` must be the same size as its packed encoding"
 );
 
 /// A map of fields to values.

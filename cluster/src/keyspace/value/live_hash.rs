@@ -21,7 +21,7 @@ impl<'h> LiveHash<'h> {
     }
 
     /// Returns the number of fields.
-    #[allow(clippy::len_without_is_empty, reason = "a key whose fields are all overdue is not found")]
+    #[allow(clippy::len_without_is_empty, reason = "a hash with only expired fields is treated as missing")]
     pub fn len(self) -> usize {
         self.hash.len() - self.hash.expired(self.now_ms).count()
     }

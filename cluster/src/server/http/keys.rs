@@ -24,7 +24,7 @@ enum Tags<'h> {
 impl<'h> Tags<'h> {
     fn from_header(exchange: &'h RequestContext, name: &HeaderName) -> Result<Option<Tags<'h>>> {
         let malformed =
-            || HttpError::bad_request(format!("{name} must be * or ETags, each in double quotes."));
+            || HttpError::bad_request(format!("{name} must be * or a list of double-quoted ETags."));
         let mut tags = Vec::new();
         for line in exchange.head.headers.get_all(name) {
             tags.extend(line.to_str().map_err(|_| malformed())?.split(',').map(str::trim));
@@ -83,7 +83,9 @@ pub(super) async fn put(exchange: &RequestContext, query: &QueryParams, key: &[u
             words.extend(single_digest(&digests)?.into_iter().flat_map(|digest| [b"IFDNE", digest]));
         }
         (Some(_), Some(_)) => {
-            return Err(HttpError::bad_request("A write accepts If-Match or If-None-Match, not both."));
+            return Err(HttpError::bad_request(
+                "A write request can use If-Match or If-None-Match, but not both.",
+            ));
         }
     }
     words.extend(query.get("ttl").into_iter().flat_map(|seconds| [b"EX", seconds]));
@@ -129,7 +131,7 @@ pub(super) async fn read_value(exchange: &RequestContext, body: Incoming) -> Res
 /// Returns the digest for a write precondition. Commands can only compare against a single digest.
 fn single_digest<'h>(digests: &[&'h str]) -> Result<Option<&'h [u8]>> {
     if digests.len() > 1 {
-        return Err(HttpError::bad_request("A write accepts one ETag, not a list."));
+        return Err(HttpError::bad_request("A write request must specify a single ETag, not a list."));
     }
     Ok(digests.first().map(|digest| digest.as_bytes()))
 }
@@ -146,5 +148,5 @@ fn not_found() -> HttpError {
 }
 
 fn precondition_failed() -> HttpError {
-    HttpError::new(StatusCode::PRECONDITION_FAILED, "The key does not meet the precondition.")
+    HttpError::new(StatusCode::PRECONDITION_FAILED, "The precondition failed for this key.")
 }

@@ -85,7 +85,9 @@ async fn set(exchange: &RequestContext, body: Incoming) -> Result {
     match (query.get("value"), body.is_empty()) {
         (Some(value), true) => keys::put(exchange, &query, key, value).await,
         (None, false) => keys::put(exchange, &query, key, &body).await,
-        _ => Err(HttpError::bad_request("Send the value either as the parameter 'value' or as the body.")),
+        _ => Err(HttpError::bad_request(
+            "Send the value either in the 'value' parameter or in the request body.",
+        )),
     }
 }
 

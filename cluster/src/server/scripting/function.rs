@@ -25,7 +25,7 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [LIBRARYNAME <pattern>] [WITHCODE]", "    Describe libraries and their functions."] },
     Subcommand { name: "load", arity: -3, handler: load, help: &["LOAD [REPLACE] <code>", "    Add a library and return its name."] },
     Subcommand { name: "restore", arity: -3, handler: restore, help: &["RESTORE <payload> [FLUSH|APPEND|REPLACE]", "    Restore libraries from a DUMP payload."] },
-    Subcommand { name: "stats", arity: 2, handler: stats, help: &["STATS", "    Show the running slow function and function counts."] },
+    Subcommand { name: "stats", arity: 2, handler: stats, help: &["STATS", "    Show the slow function that is currently running, and the number of functions."] },
 ];
 
 pub(super) fn function(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

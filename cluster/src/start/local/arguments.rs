@@ -50,7 +50,9 @@ impl LocalArgs {
                 | "--cluster-announce-port"
                 | "--cluster-announce-bus-port"
                 | "--cluster-enabled" => {
-                    return Err(format!("{word} cannot be the same for all nodes of a local cluster"));
+                    return Err(format!(
+                        "{word} cannot be set for a local cluster because each node needs its own value"
+                    ));
                 }
                 _ => common.push(word),
             }
@@ -74,7 +76,7 @@ impl LocalArgs {
 
 fn node_settings(common: &[String], port: u16, dir: &Path) -> Result<RawSettings, String> {
     let dir = dir.join(port.to_string());
-    let dir = dir.to_str().ok_or("--dir is not UTF-8")?;
+    let dir = dir.to_str().ok_or("--dir is not valid UTF-8")?;
     let port = port.to_string();
     let own = ["--cluster-enabled", "yes", "--port", &port, "--dir", dir].map(str::to_owned);
     directives::load(common.iter().cloned().chain(own)).map_err(|error| error.to_string())
@@ -120,7 +122,10 @@ mod tests {
                  which require a log",
             ),
             ("--port", "--port requires a value"),
-            ("--cluster-port 9", "--cluster-port cannot be the same for all nodes of a local cluster"),
+            (
+                "--cluster-port 9",
+                "--cluster-port cannot be set for a local cluster because each node needs its own value",
+            ),
         ] {
             assert_eq!(parse_line(line).err().as_deref(), Some(why));
         }

@@ -25,7 +25,7 @@ const MEET_AGAIN_MS: u64 = 2_000;
 pub async fn form(nodes: &[RunningNode], primaries: usize) {
     let buses: Vec<Arc<Bus>> = nodes.iter().filter_map(|running| running.node().bus.clone()).collect();
     if let Err(why) = assign_slots(&buses[..primaries.min(buses.len())]) {
-        return tracing::error!(why, "the cluster cannot be formed: nodes.conf cannot be written");
+        return tracing::error!(why, "cannot create the cluster: failed to write nodes.conf");
     }
     let ip = nodes.first().map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), ip_of);
     let mut meet_at = Instant::now();
@@ -95,7 +95,7 @@ fn meet(buses: &[Arc<Bus>], ip: IpAddr) {
             }
         });
         if let Err(why) = met {
-            tracing::warn!(why, "nodes.conf cannot be written");
+            tracing::warn!(why, "cannot write nodes.conf");
         }
     }
 }

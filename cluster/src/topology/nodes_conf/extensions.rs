@@ -110,7 +110,7 @@ pub fn parse_moves(words: &[&str]) -> Result<SlotMoves, &'static str> {
 /// Fails if the tokens are not in the format written by [`render_transfers`].
 pub fn parse_transfer(words: &[&str]) -> Result<(TransferId, Transfer), &'static str> {
     let [side, id, "shard", shard, "epoch", epoch, "slots", slots] = words else {
-        return Err("a transfer must have a side, a name, a shard, an epoch and slots");
+        return Err("a transfer line must have a state, an ID, a shard, an epoch and slots");
     };
     let sides = [TransferRole::Giving, TransferRole::Taking, TransferRole::Claiming, TransferRole::Taken];
     let side = sides.into_iter().find(|known| known.keyword() == *side);
@@ -126,7 +126,7 @@ pub fn parse_transfer(words: &[&str]) -> Result<(TransferId, Transfer), &'static
 /// Parses the tokens after `shard`.
 pub(super) fn parse_shard(words: &[&str]) -> Result<(ShardId, Shard), &'static str> {
     let [id, "term", term, rest @ ..] = words else {
-        return Err("a shard must have a name and a term");
+        return Err("a shard line must have an ID and a term");
     };
     let (votes, rest) = match rest {
         ["votes", votes, rest @ ..] => (votes.split(',').map(parse_vote).collect::<Result<_, _>>()?, rest),
@@ -142,14 +142,14 @@ pub(super) fn parse_shard(words: &[&str]) -> Result<(ShardId, Shard), &'static s
 }
 
 fn parse_vote(word: &str) -> Result<(NodeId, Epoch), &'static str> {
-    let (candidate, epoch) = word.split_once(':').ok_or("a vote must be node:epoch")?;
+    let (candidate, epoch) = word.split_once(':').ok_or("invalid vote: expected node:epoch")?;
     Ok((candidate.parse().map_err(|_| "a node ID must be 40 hexadecimal digits")?, parse_epoch(epoch)?))
 }
 
 /// Parses the tokens after `office`.
 pub(super) fn parse_primary_state(words: &[&str]) -> Result<PrimaryState, &'static str> {
     let ["term", term, "store", store, "inForce", version, copies, rest @ ..] = words else {
-        return Err("a primary state must have a term, a store and an in-sync set");
+        return Err("a primary state line must have a term, a store ID and an in-sync set");
     };
     let term = parse_epoch(term)?;
     let store = match *store {
@@ -190,7 +190,7 @@ fn parse_list(words: &str) -> Result<BTreeSet<CopyId>, &'static str> {
         return Ok(BTreeSet::new());
     }
     let copies: Result<BTreeSet<CopyId>, _> = words.split(',').map(CopyId::from_str).collect();
-    let copies = copies.map_err(|_| "a copy must be node:store")?;
+    let copies = copies.map_err(|_| "invalid in-sync set member: expected node:store")?;
     if copies.len() > COPIES_LISTED_MAX { Err("too many copies in a shard") } else { Ok(copies) }
 }
 

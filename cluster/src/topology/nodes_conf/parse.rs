@@ -142,7 +142,7 @@ fn parse_vars(words: &[&str]) -> Result<(Epoch, Epoch), &'static str> {
         match pair {
             ["currentEpoch", value] => epochs.0 = parse_epoch(value)?,
             ["lastVoteEpoch", value] => epochs.1 = parse_epoch(value)?,
-            _ => return Err("vars must be currentEpoch and lastVoteEpoch"),
+            _ => return Err("the vars line must contain currentEpoch and lastVoteEpoch"),
         }
     }
     Ok(epochs)

@@ -92,5 +92,5 @@ fn rejects_options_that_nodes_cannot_share() {
         &folder.path().join("log"),
     );
     wait::until("it ends", || !process.is_running());
-    assert!(process.log().contains("--cluster-port cannot be the same for all nodes"));
+    assert!(process.log().contains("--cluster-port cannot be set for a local cluster"));
 }

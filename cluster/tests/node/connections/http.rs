@@ -106,7 +106,7 @@ fn rejected_request_has_no_effect() {
         (400, "PUT /keys/k?ttl=0", &[], "invalid expire time"),
         (400, "PUT /keys/k?consistency=most", &[], "one, quorum or all"),
         (400, "PUT /keys/k?consistency=all", &[], "appendonly must be yes"),
-        (400, "PUT /keys/k", &["-H", "If-None-Match: bare"], "double quotes"),
+        (400, "PUT /keys/k", &["-H", "If-None-Match: bare"], "double-quoted"),
         (400, "POST /set?key=k", &[], "either"),
         (400, "POST /join?addr=127.0.0.1:1", &[], "cluster support disabled"),
         (405, "POST /keys/k", &[], "GET, HEAD, PUT, DELETE"),

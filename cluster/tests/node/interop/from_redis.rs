@@ -161,7 +161,7 @@ fn corruption_and_unsupported_features_abort_import() {
             b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n*2\r\n$6\r\nBF.ADD\r\n$4\r\nseen\r\n",
             "key 'seen' in database 0: BF.ADD",
         ),
-        ("appendonlydir/other.aof.1.base.rdb", b"REDIS0010", "see appendfilename"),
+        ("appendonlydir/other.aof.1.base.rdb", b"REDIS0010", "appendfilename setting"),
     ] {
         fs::write(dir.join(name), bytes).unwrap();
         assert_startup_fails(dir, &[], &[name, words]);

@@ -186,7 +186,7 @@ fn unsupported_value_aborts_import_and_names_key() {
     wait_for_catch_up(&mut theirs, &server);
     redis.kill();
     redis.start();
-    stops("the primary has no keys");
+    stops("the primary is empty");
     assert!(ours.cmd("REPLICAOF NO ONE").starts_with("-ERR the import has stopped"));
     run(&mut ours, "REPLICAOF NO ONE | INCR third");
     assert_eq!(ours.cmd("GET third"), "$4");

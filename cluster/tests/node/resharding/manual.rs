@@ -390,7 +390,7 @@ fn key_stays_on_source_if_target_cannot_confirm_durability() {
     let port = listener.local_addr().unwrap().port().to_string();
     for (said, goes) in [
         ("-ERR the store no longer accepts writes", false),
-        ("-ERR this node lost the primary role after this connection's write", false),
+        ("-ERR this node stopped being the primary after the write was sent", false),
         ("*2\r\n:0\r\n:0", false),
         ("-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.", true),
     ] {

@@ -63,7 +63,8 @@ pub(super) async fn run(
     findings.extend(tls.as_ref().map(|files| ("certificate", check_certificate(files, now_ms()))));
     let service =
         probe::check_local_health(listen, tls.as_ref()).await.map(|()| format!("{listen} is saving edits"));
-    let to_do = "Check the service log. If it is running, pass the same --listen and --tls-cert to `doctor`.";
+    let to_do = "Check the service log. If the service is running, pass the same --listen and --tls-cert to \
+         `doctor`.";
     findings.push(("service", service.map_or_else(|why| Fault(why.to_string(), to_do), Good)));
     match client {
         Some(client) => findings.extend(check_cluster(&client).await),
@@ -202,7 +203,7 @@ async fn check_clock(client: &ClientConfig, nodes: &[NodeStatus]) -> Finding {
             return Fault(fact, "Enable NTP on every machine: `timedatectl set-ntp true`.");
         }
     }
-    Good("all node clocks are in sync with this machine".into())
+    Good("all node clocks are in sync with this machine's clock".into())
 }
 
 /// Mimics the web app: one request and one WebSocket, both from the URL's origin.
@@ -220,7 +221,9 @@ async fn check_proxy(url: &Url) -> Finding {
                 "Start the service with --allow-host NAME, and have the proxy forward the Host header.";
             return Fault(format!("{url} rejected the request"), to_do);
         }
-        Ok(status) => return Fault(format!("{url} returned {status}"), "Point the proxy at --listen."),
+        Ok(status) => {
+            return Fault(format!("{url} returned {status}"), "Point the proxy at the --listen address.");
+        }
         Err(why) => {
             return Fault(format!("{url}: {why}"), "Check the host name, the firewall and the certificate.");
         }

@@ -50,7 +50,7 @@ pub fn choose_format(
     acceptable.iter().copied().find(fits).ok_or_else(|| {
         let names: Vec<_> =
             Format::ALL.into_iter().filter(|it| it.supports(kind)).map(Format::name).collect();
-        let hint = if sheet.is_some() { "; only csv and tsv accept a sheet name" } else { "" };
+        let hint = if sheet.is_some() { "; a sheet name can only be specified for csv and tsv" } else { "" };
         let message = format!("this document can only be exported as {}{hint}", names.join(", "));
         Problem::new(StatusCode::NOT_ACCEPTABLE, "format", message)
     })

@@ -125,7 +125,7 @@ impl Scratch {
         }
         let answer = match (write, &mut *self) {
             (WriteOp::Content(format, _, Some(_)), _) if !format.is_single_sheet() => {
-                return Err(Problem::invalid("only CSV and TSV accept a sheet name"));
+                return Err(Problem::invalid("a sheet name can only be specified for CSV and TSV"));
             }
             (WriteOp::Content(Format::Yjs, update, _) | WriteOp::Revert(update), _) => {
                 pending.add(vec![self.apply_client_update(&update)?])?;

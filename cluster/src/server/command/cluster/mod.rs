@@ -122,7 +122,7 @@ const MEMBERS: &[Subcommand] = &[
         "flushslot",
         -3,
         keys::flush,
-        &["FLUSHSLOT <slot> [ASYNC|SYNC]", "    Remove all keys of a slot."],
+        &["FLUSHSLOT <slot> [ASYNC|SYNC]", "    Remove all keys in a slot."],
     ),
     subcommand_row(
         "flushslots",
@@ -167,7 +167,7 @@ const MEMBERS: &[Subcommand] = &[
         migrations::migrate,
         &[
             "MIGRATESLOTS SLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...] NODE <node-id> [SLOTSRANGE ... NODE ...]",
-            "    Migrate slots to other nodes, which serve them once all data has been transferred.",
+            "    Migrate slots to other nodes. Ownership changes once all data has been transferred.",
         ],
     ),
     subcommand_row("myid", 2, show::my_id, &["MYID", "    Return the node id."]),

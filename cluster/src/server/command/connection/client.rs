@@ -43,7 +43,7 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "unpause", arity: 2, handler: unpause, help: &["UNPAUSE", "    Stop the current client pause, resuming traffic."] },
     Subcommand { name: "unblock", arity: -3, handler: unblock, help: &["UNBLOCK <clientid> [TIMEOUT|ERROR]", "    Unblock the specified blocked client."] },
     Subcommand { name: "tracking", arity: -3, handler: tracking::tracking, help: &["TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix>]... [OPTIN] [OPTOUT] [NOLOOP]", "    Control server assisted client side caching."] },
-    Subcommand { name: "caching", arity: 3, handler: tracking::caching, help: &["CACHING (YES|NO)", "    Set whether the keys of the next command are tracked, with OPTIN or OPTOUT."] },
+    Subcommand { name: "caching", arity: 3, handler: tracking::caching, help: &["CACHING (YES|NO)", "    Enable or disable key tracking for the next command in OPTIN or OPTOUT mode."] },
     Subcommand { name: "trackinginfo", arity: 2, handler: tracking::info, help: &["TRACKINGINFO", "    Report tracking status for the current connection."] },
     Subcommand { name: "getredir", arity: 2, handler: tracking::getredir, help: &["GETREDIR", "    Return the client ID we are redirecting to when tracking is enabled."] },
 ];

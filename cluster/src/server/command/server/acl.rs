@@ -24,10 +24,10 @@ const LOG_ENTRIES: i64 = 10;
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "cat", arity: -2, handler: cat, help: &["CAT [<category>]", "    List all command categories, or the commands in a category."] },
-    Subcommand { name: "deluser", arity: -3, handler: users::deluser, help: &["DELUSER <username> [<username> ...]", "    Remove users, and close their connections."] },
+    Subcommand { name: "deluser", arity: -3, handler: users::deluser, help: &["DELUSER <username> [<username> ...]", "    Delete users and close their connections."] },
     Subcommand { name: "dryrun", arity: -4, handler: dryrun, help: &["DRYRUN <username> <command> [<arg> ...]", "    Check whether a user can run a command, without running it."] },
     Subcommand { name: "genpass", arity: -2, handler: genpass, help: &["GENPASS [<bits>]", "    Return a random password (256 bits by default)."] },
-    Subcommand { name: "getuser", arity: 3, handler: getuser, help: &["GETUSER <username>", "    Return the rules of a user."] },
+    Subcommand { name: "getuser", arity: 3, handler: getuser, help: &["GETUSER <username>", "    Return a user's ACL rules."] },
     Subcommand { name: "list", arity: 2, handler: list, help: &["LIST", "    Return all users in ACL file format."] },
     Subcommand { name: "load", arity: 2, handler: users::load, help: &["LOAD", "    Replace all users with those in the ACL file."] },
     Subcommand { name: "log", arity: -2, handler: log, help: &["LOG [<count> | RESET]", "    Return or clear recent access denials."] },

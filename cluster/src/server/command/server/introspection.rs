@@ -20,7 +20,7 @@ const SLEEP_S_MAX: f64 = 3_600.0;
 
 #[rustfmt::skip]
 const MODULE: &[Subcommand] = &[
-    Subcommand { name: "list", arity: 2, handler: module_list, help: &["LIST", "    Return the loaded modules. This server cannot load any."] },
+    Subcommand { name: "list", arity: 2, handler: module_list, help: &["LIST", "    Return the loaded modules (always empty, because modules are not supported)."] },
 ];
 
 #[rustfmt::skip]
@@ -28,7 +28,7 @@ const DEBUG: &[Subcommand] = &[
     Subcommand { name: "sleep", arity: 3, handler: sleep, help: &["SLEEP <seconds>", "    Block this connection for <seconds>; other clients are not affected."] },
     Subcommand { name: "set-active-expire", arity: 3, handler: set_active_expire, help: &["SET-ACTIVE-EXPIRE <0|1>", "    If set to 0, remove expired keys only when a command accesses them."] },
     Subcommand { name: "digest-value", arity: -3, handler: digest_value, help: &["DIGEST-VALUE <key> [<key> ...]", "    Show a digest of each <key>'s value, for comparison across nodes."] },
-    Subcommand { name: "protocol", arity: 3, handler: protocol, help: &["PROTOCOL <type>", "    Reply with a sample of a RESP3 type, to test a client."] },
+    Subcommand { name: "protocol", arity: 3, handler: protocol, help: &["PROTOCOL <type>", "    Reply with a sample value of the given RESP3 type, for testing clients."] },
     Subcommand { name: "set-disable-deny-scripts", arity: 3, handler: allow_script_debug, help: &["SET-DISABLE-DENY-SCRIPTS <0|1>", "    If set to 1, allow scripts to call DEBUG PROTOCOL."] },
     Subcommand { name: "object", arity: 3, handler: object, help: &["OBJECT <key>", "    Show low level info about the <key>."] },
 ];

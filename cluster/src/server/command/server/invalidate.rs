@@ -13,8 +13,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "start", arity: 3, handler: start, help: &["START <pattern>", "    Start removing \
-         all keys of this database in the cluster that match the glob-like <pattern>. Return an id."] },
+    Subcommand { name: "start", arity: 3, handler: start, help: &["START <pattern>", "    Start a cluster-wide removal of the keys in this database that match the glob-like <pattern>. Return the invalidation ID."] },
     Subcommand { name: "status", arity: 3, handler: status, help: &["STATUS <id>", "    Return the progress of an invalidation that was started on this node."] },
     Subcommand { name: "cancel", arity: 3, handler: cancel, help: &["CANCEL <id>", "    Stop an invalidation. Return 0 if it had already finished."] },
 ];
@@ -68,7 +67,7 @@ fn cancel(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 fn find(context: &SessionContext<'_>, id: &[u8]) -> Result<Arc<Invalidation>> {
-    const UNKNOWN: &str = "NOTFOUND no such invalidation: it is only tracked by the node that started it, until that node \
-         restarts";
+    const UNKNOWN: &str = "NOTFOUND no such invalidation: only the node that started an invalidation \
+         tracks it, and the record is lost on restart";
     context.node.invalidations.find(id).ok_or(CommandError::text(UNKNOWN))
 }

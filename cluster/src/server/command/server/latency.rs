@@ -19,7 +19,7 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "doctor", arity: 2, handler: doctor, help: &["DOCTOR", "    Return a latency analysis report with advice."] },
     Subcommand { name: "graph", arity: 3, handler: graph, help: &["GRAPH <event>", "    Return an ASCII latency graph for an event."] },
     Subcommand { name: "histogram", arity: -2, handler: histogram, help: &["HISTOGRAM [<command> ...]", "    Return a cumulative latency histogram for the given commands (default: all)."] },
-    Subcommand { name: "history", arity: 3, handler: history, help: &["HISTORY <event>", "    Return the timestamp and duration of each spike of an event."] },
+    Subcommand { name: "history", arity: 3, handler: history, help: &["HISTORY <event>", "    Return the timestamp and duration of each latency spike for an event."] },
     Subcommand { name: "latest", arity: 2, handler: latest, help: &["LATEST", "    Return the latest and maximum latency for each event."] },
     Subcommand { name: "reset", arity: -2, handler: reset, help: &["RESET [<event> ...]", "    Reset the given events (default: all)."] },
 ];
@@ -118,8 +118,8 @@ fn doctor(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
         let advice = match name {
             "command" => "Run SLOWLOG GET to see the slow commands.",
             "fast-command" => "These commands are normally fast, but were delayed by lock or CPU contention.",
-            "expire-cycle" => "Many keys, or large ones, expired at the same time.",
-            _ => "Many keys, or large ones, were evicted at once.",
+            "expire-cycle" => "Many keys expired at the same time, or the expired keys were large.",
+            _ => "Many keys were evicted at once, or the evicted keys were large.",
         };
         format!(
             "{name}: {count} spikes, {mean_ms} ms on average, {} ms at most. {advice}\n",

@@ -51,7 +51,7 @@ pub const COMMANDS: &[CommandEntry] = &[
     SERVER.session_row("time", 1, FAST, "2.6.0", "Returns the server time.", introspection::time),
     SERVER.session_row("role", 1, FAST, "2.8.12", "Returns whether the node is a primary or a replica.", replication::role),
     SERVER.session_row("slowlog", -2, ADMIN, "2.2.12", "Manages the slow log.", command_log::slowlog),
-    SERVER.session_row("commandlog", -2, ADMIN, "8.1.0", "Manages the slow and large command logs.", command_log::commandlog),
+    SERVER.session_row("commandlog", -2, ADMIN, "8.1.0", "Manages the logs of slow commands and large requests and replies.", command_log::commandlog),
     SERVER.session_row("monitor", 1, ADMIN, "1.0.0", "Streams all commands processed by the node.", monitor::monitor),
     SERVER.session_row("module", -2, ADMIN, "4.0.0", "Manages modules.", introspection::module),
     SERVER.session_row("lolwut", -1, FAST, "5.0.0", "Returns computer art and the version.", introspection::lolwut),

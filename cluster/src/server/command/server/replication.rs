@@ -133,7 +133,7 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
         None => reply.simple("SYNC - 0"),
         Some(bus) => {
             let run = std::str::from_utf8(args.at(8)).ok().and_then(|run| run.parse().ok());
-            let run = RunId(run.ok_or(CommandError::text("ERR invalid run id"))?);
+            let run = RunId(run.ok_or(CommandError::text("ERR invalid run ID"))?);
             let peer = context.session.client.peer;
             let from = SocketAddr::new(peer.ip().to_canonical(), port);
             if copy.is_some_and(|copy| !bus.read(|engine| engine.is_genuine_replica(copy.node, run, from))) {
@@ -148,7 +148,7 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
             }
             let active = bus.read(|engine| engine.active_primary());
             let (node, term) = active.ok_or(CommandError::text(
-                "ERR this primary is not serving: it is missing data that it had when elected",
+                "ERR this primary is not serving requests: it has lost data since it was elected",
             ))?;
             reply.simple(&format!("SYNC {node} {term}"));
         }
@@ -343,7 +343,7 @@ fn generation(context: &SessionContext<'_>) -> Result<Generation> {
 
 fn unknown_writes_error() -> CommandError {
     CommandError::text(
-        "ERR this node lost the primary role after this connection's write: the outcome is unknown",
+        "ERR this node stopped being the primary after the write was sent: the outcome is unknown",
     )
 }
 

@@ -86,7 +86,10 @@ fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> 
         }
     }
     if let Some(key) = writer.first_valkey_only_key() {
-        tracing::warn!(key, "only Valkey can read this snapshot value: see docs/building/migration.md");
+        tracing::warn!(
+            key,
+            "the snapshot contains a value that only Valkey can read: see docs/building/migration.md"
+        );
     }
     Ok(writer.finish())
 }

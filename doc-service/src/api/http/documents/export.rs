@@ -74,7 +74,7 @@ pub async fn read(
     let name = format.as_deref().unwrap_or(Format::Raw.name());
     let format = Format::from_name(name);
     if sheet.is_some() && !format.is_some_and(Format::is_single_sheet) {
-        return Err(HttpError::bad_request("only csv and tsv accept a sheet name"));
+        return Err(HttpError::bad_request("a sheet name can only be specified for csv and tsv"));
     }
     service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     if name == "info" {

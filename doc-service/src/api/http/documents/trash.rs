@@ -52,7 +52,8 @@ pub async fn list(
 /// The document is not in the trash, the caller had no access to it, or the object store is unavailable. The
 /// first two cases return the same error.
 #[utoipa::path(get, path = "/trash/{id}", tag = "versions", operation_id = "trash_status",
-    params(DocumentPath), responses((status = 200, description = "It is in the trash.", body = TrashStatus)))]
+    params(DocumentPath),
+    responses((status = 200, description = "The document is in the trash.", body = TrashStatus)))]
 pub async fn status(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -44,9 +44,9 @@ Read and write without Yjs (encode slashes in ID as %2F; see docs/building/http-
   PUT    /documents/ID/values/A1                      {\"values\": [[\"tea\", 3, \"=B1*2\"]]}
   POST   /documents/ID/rows                           same body, appended after the last row
   POST   /documents/ID/edits                          [{\"do\": \"append\", \"text\": \"Hello\"}]: editor commands
-  GET    /documents/ID/content                        by Accept, or ?as=text, markdown, bundle, html, docx, csv, tsv, xlsx,
-                                                      json, raw or yjs
-  PUT    /documents/ID/content                        by Content-Type
+  GET    /documents/ID/content                        format set by Accept or ?as=text, markdown, bundle, html, docx,
+                                                      csv, tsv, xlsx, json, raw or yjs
+  PUT    /documents/ID/content                        format set by Content-Type
   GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
   GET    /documents/ID/conflicts                      values that concurrent edits replaced or deleted
   GET    /documents/ID/comments                       comment threads and their locations

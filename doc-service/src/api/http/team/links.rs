@@ -131,7 +131,7 @@ pub async fn make(
     })?;
     if let Err(AccessDenied::Token(_)) = service.auth.link_role(&id, &link.id).await {
         return Err(HttpError::conflict(
-            "cannot create the link: the chain of links created from other links is too long",
+            "cannot create the link: access has been reshared through too many links",
         ));
     }
     service

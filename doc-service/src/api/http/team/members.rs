@@ -361,7 +361,9 @@ fn require_admin_or_self(service: &Service, claims: &Claims, member: Option<&str
 fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> Result<(), HttpError> {
     require_admin_or_self(service, claims, None)?;
     if claims.member() == Some(member) {
-        Err(HttpError::conflict("you cannot do this to your own account: ask another administrator"))
+        Err(HttpError::conflict(
+            "you cannot perform this action on your own account: ask another administrator",
+        ))
     } else {
         Ok(())
     }
