@@ -19,7 +19,8 @@ const CACHED: usize = 10_000;
 /// Zipf-distributed reads per run. The first half warms the cache and is not counted.
 const READS: usize = 400_000;
 
-/// With scans enabled, this many keys are read once every [`SCAN_EVERY`] regular reads. They are not counted.
+/// When scans are enabled, this many keys are scanned after every [`SCAN_EVERY`] regular reads. These reads
+/// do not count toward the hit rate.
 const SCAN_KEYS: usize = 20_000;
 const SCAN_EVERY: usize = 50_000;
 

@@ -1,5 +1,5 @@
-//! Counts the accepted jobs that BullMQ and Celery lose during a failover. Alternates between our nodes and
-//! the server given by `RUSTIDOCS_OTHER_SERVER`. The argument is the number of rounds.
+//! Counts the accepted jobs that BullMQ and Celery lose during a failover. Runs alternate between RustiDocs
+//! and the server specified by `RUSTIDOCS_OTHER_SERVER`. Takes the number of rounds as an argument.
 //!
 //! Prints the totals over all rounds as JSON. Run by `cargo xtask bench jobs`.
 

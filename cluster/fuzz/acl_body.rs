@@ -1,11 +1,11 @@
-//! Body of the `acl` fuzz target. Also run by a node test.
+//! The body of the `acl` fuzz target. The node's test suite also runs this code.
 
 use cluster::acl::acl_file::{lines, words};
 use cluster::acl::user::{AclUser, RuleContext};
 use cluster::server::access::requirements::CATALOG;
 
-/// Applies each input line to a user as an ACL rule. The user must then survive a round trip through the ACL
-/// file format, in which users are stored. Returns the number of accepted rules.
+/// Applies each input line to a user as an ACL rule, then checks that the user round-trips through the ACL
+/// file format. Returns the number of accepted rules.
 pub(crate) fn fuzz_rules(bytes: &[u8]) -> usize {
     let grammar = RuleContext { catalog: &CATALOG, all_channels: bytes.len().is_multiple_of(2) };
     let (mut user, mut accepted) = (AclUser::new(b"ana", grammar), 0);

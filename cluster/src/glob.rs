@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_match_as_in_redis() {
+    fn pattern_matching_is_compatible_with_redis() {
         for (pattern, text, expected) in [
             ("", "", true),
             ("", "a", false),

@@ -15,9 +15,9 @@
 //!
 //! Modules are layered, and none imports from a higher layer (`cargo xtask tidy`). From the top down:
 //!
-//! - [`process`]: the binary, from arguments to exit code. [`rebalance`]: distributes slots evenly.
-//!   [`repair`]: reports and repairs corrupt files. [`machine`]: one machine's nodes in a self-organizing
-//!   cluster.
+//! - [`process`]: the binary's entry point, including argument handling and exit codes. [`rebalance`]:
+//!   distributes slots evenly. [`repair`]: reports and repairs corrupt files. [`machine`]: runs one machine's
+//!   nodes in a self-organizing cluster.
 //! - [`start`]: starts and stops a node.
 //! - [`server`]: connections, plus connection and server commands.
 //! - Node operations. [`commit`]: the single write path. [`replication`]: streams the log to replicas.

@@ -43,7 +43,7 @@ impl TargetPool {
         self.idle.lock().len()
     }
 
-    /// Returns a connection to the pool if there is room.
+    /// Returns a connection to the pool, unless the pool is full.
     pub fn release(&self, target: MigrationTarget, connection: RespConnection) {
         let mut idle = self.idle.lock();
         if idle.len() < IDLE_CONNECTIONS_MAX {

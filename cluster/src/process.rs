@@ -1,4 +1,4 @@
-//! The process entry point, from arguments to exit code.
+//! The process entry point, which parses the arguments and determines the exit code.
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -197,8 +197,8 @@ fn stop(nodes: Vec<RunningNode>) -> Result<(), String> {
     nodes.into_iter().try_for_each(|node| node.stop().map_err(|error| error.to_string()))
 }
 
-/// Makes new files and directories owner-only, and tightens permissions left by earlier versions. `dir`
-/// itself is unchanged, since it may hold other data.
+/// Makes new files and directories accessible only to their owner, and tightens permissions set by earlier
+/// versions. `dir` itself is not changed, since it may contain other data.
 fn restrict_permissions(nodes: &[RawSettings]) -> Result<(), String> {
     umask(Mode::RWXG | Mode::RWXO);
     for settings in nodes {
@@ -214,7 +214,7 @@ fn restrict_permissions(nodes: &[RawSettings]) -> Result<(), String> {
     Ok(())
 }
 
-/// Raises the open file limit as far as needed and allowed.
+/// Raises the open file limit to the required value, or as high as the system allows.
 fn raise_file_limit(needed: u64) {
     let mut limit = getrlimit(Resource::Nofile);
     if limit.current.is_none_or(|current| current >= needed) {

@@ -1,5 +1,5 @@
-//! The node's certificates and the client and server TLS contexts built from them. They reload without a
-//! restart: existing connections continue, and new ones use the new certificates.
+//! The node's certificates and the client and server TLS contexts built from them. Certificates can be
+//! reloaded without a restart: existing connections stay open, and new connections use the new certificates.
 
 use std::io;
 use std::sync::Arc;
@@ -37,11 +37,11 @@ struct TlsContexts {
     /// The file names.
     config: Option<TlsConfig>,
     files: PemFiles,
-    /// For client connections.
+    /// The TLS context for client connections.
     server: Option<ServerTls>,
-    /// For inbound cluster bus links. Always requests a certificate.
+    /// The TLS context for inbound cluster bus links. It always requests a certificate from the peer.
     node_server: Option<ServerTls>,
-    /// For connections to other nodes.
+    /// The TLS context for connections to other nodes.
     node_client: Option<ClientTls>,
 }
 
@@ -77,7 +77,7 @@ impl Tls {
     /// Loads the configured files and starts using them.
     ///
     /// # Errors
-    /// A file is unusable. The old certificates remain in effect.
+    /// Fails if a file is unreadable or invalid. The old certificates remain in effect.
     pub fn read(&self, config: &Config) -> Result<(), PemError> {
         let ends = match &config.tls {
             tls if tls.is_enabled() => TlsContexts::build(tls.clone(), PemFiles::read(tls)?)?,
@@ -87,10 +87,10 @@ impl Tls {
         Ok(())
     }
 
-    /// Reloads the files if they have changed. Returns true if so.
+    /// Reloads the files if they have changed. Returns true if they were reloaded.
     ///
     /// # Errors
-    /// A file is unusable. The old certificates remain in effect.
+    /// Fails if a file is unreadable or invalid. The old certificates remain in effect.
     pub fn reload(&self) -> Result<bool, PemError> {
         let old = Arc::clone(&self.0.read());
         let Some(config) = &old.config else { return Ok(false) };
@@ -111,7 +111,7 @@ impl Tls {
     /// The TLS context for client connections.
     ///
     /// # Errors
-    /// The node has no certificate.
+    /// Fails if the node has no certificate.
     pub fn server(&self) -> io::Result<ServerTls> {
         self.0.read().server.clone().ok_or_else(no_certificate_error)
     }
@@ -119,7 +119,7 @@ impl Tls {
     /// The TLS context for connections to other nodes; `None` unless `encrypted`.
     ///
     /// # Errors
-    /// Encryption is required, but the node has no certificate.
+    /// Fails if encryption is required but the node has no certificate.
     pub fn for_nodes(&self, encrypted: bool) -> io::Result<Option<ClientTls>> {
         if !encrypted {
             return Ok(None);

@@ -1,5 +1,5 @@
-//! Benchmarks the desktop app: frame times when scrolling a large sheet, or opening a large document. Prints
-//! one JSON object.
+//! Measures the desktop app's frame times while it scrolls a large sheet or opens a large document. Prints
+//! the results as a JSON object.
 //!
 //! ```text
 //! GSK_RENDERER=cairo cargo run --release -p desktop-client --example frames -- scroll

@@ -1,4 +1,4 @@
-//! The desktop app's command line. The doc comments are its help text.
+//! Command-line arguments for the desktop app. The doc comments are used as the help text.
 
 use std::path::PathBuf;
 
@@ -69,11 +69,11 @@ pub enum DesktopCommand {
 /// The desktop app's options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppOptions {
-    /// The server that holds the documents.
+    /// The server that stores the documents.
     pub server: ServerAddress,
     /// The local user.
     pub person: Collaborator,
-    /// The document to open. Created with this kind if it does not exist.
+    /// The document to open. If it does not exist, it is created with the given kind.
     pub document: Option<(DocumentId, DocumentKind)>,
     /// An invitation, which the app exchanges for a session.
     pub invitation: Option<PageAddress>,
@@ -93,7 +93,7 @@ pub struct Defaults {
 }
 
 impl DesktopArgs {
-    /// Returns true if the flags name a server or a document.
+    /// Returns true if the arguments specify a server or a document.
     pub fn has_destination(&self) -> bool {
         self.server.is_some() || self.document.is_some()
     }
@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn desktop_entry_works_with_and_without_file() {
+    fn desktop_entry_works_with_and_without_a_file_argument() {
         let entry = include_str!("../data/org.rustidocs.RustiDocs.desktop");
         let line = entry.lines().find_map(|line| line.strip_prefix("Exec=rustidocs")).unwrap();
         assert_eq!(parse_line(&line.replace("%f", "/a.xlsx")).unwrap().file, Some("/a.xlsx".into()));
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn link_provides_server_document_and_token() {
+    fn parses_server_document_and_token_from_link() {
         let expected = "ws://docs.example:8080".parse::<ServerAddress>().unwrap().with_token("T.t-9".into());
         for line in [
             "http://docs.example:8080/d/team/plan#T.t-9",

@@ -1,8 +1,9 @@
 //! Message localization with gettext.
 //!
-//! Messages are in English in the code, with translations in `po/`. [`tr`] translates a plain string, `tr!`
-//! one with placeholders, and `trn!` one with plural forms. Constants are marked with [`msgid`] and passed to
-//! [`tr`] when displayed. Before [`start`], or without the `window` feature, everything is in English.
+//! Messages are written in English in the code, and translations are in `po/`. Use [`tr`] for plain strings,
+//! `tr!` for strings with placeholders, and `trn!` for strings with plural forms. Constants are marked with
+//! [`msgid`] and passed to [`tr`] when displayed. Messages stay in English until [`start`] is called, or if
+//! the `window` feature is disabled.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};

@@ -16,11 +16,12 @@
 //! - [`session`]: the layer between pages and servers. It does not depend on GTK.
 //! - `i18n`: message localization.
 //!
-//! The `window` feature, on by default, adds the rest; without it only the session is built:
+//! Without the `window` feature, only the session is built. The feature is enabled by default and adds these
+//! modules:
 //!
 //! - `app`: the main window.
 //! - `page`: messages between the window and a page.
-//! - `text`, `sheet`: the pages.
+//! - `text`, `sheet`: the editor pages for text documents and spreadsheets.
 //! - `ui`: the widgets around the page.
 
 #[cfg(feature = "window")]

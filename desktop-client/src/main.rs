@@ -10,7 +10,7 @@ use desktop_client::{app, convert};
 use rustidocs_sheet::Locale;
 use tracing_subscriber::EnvFilter;
 
-/// The libc allocator would not release a closed document's memory.
+/// Uses mimalloc because the libc allocator does not release memory after a document is closed.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -37,7 +37,7 @@ pub enum PageInput {
     /// The user switched back from another document. The page responds by resending its summary and undo
     /// state.
     Returned,
-    /// Whether subsequent updates are live or were missed while offline.
+    /// Indicates whether subsequent updates are live edits or edits that were missed while offline.
     Online(bool),
     /// Grabs keyboard focus. The page replies with [`PageOutput::TakesKeys`] as soon as it is ready.
     Focus,
@@ -57,8 +57,8 @@ pub enum PageOutput {
         /// True if there is something to redo.
         can_redo: bool,
     },
-    /// An operation failed. The message explains why to the user.
+    /// An operation failed. Contains a user-facing error message.
     Notice(String),
-    /// The page cannot continue. The message explains why to the user.
+    /// The page encountered a fatal error. Contains a user-facing error message.
     Failed(String),
 }

@@ -1,6 +1,6 @@
-//! Measures how quickly edits are *saved* again after the primary for their document is killed. The time runs
-//! from the first write that the slot accepts until all edits made up to that point are saved. Prints JSON.
-//! Run by `cargo xtask bench failover`.
+//! Measures how long it takes for edits to be *saved* again after the document's primary is killed. Timing
+//! starts when the slot accepts its first write and stops when all edits made up to that point are saved.
+//! Prints JSON. Run by `cargo xtask bench failover`.
 
 // The benchmark exits on any fatal error.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

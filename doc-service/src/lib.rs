@@ -21,7 +21,8 @@
 //! - [`cli`]: subcommands for operators.
 //! - [`api`]: HTTP, WebSocket and `docs:control`.
 //! - [`replica`]: one live copy of each document that the web app or the API is using.
-//! - [`service`]: the state that all endpoints share. [`local_node`]: the node that runs beside the service.
+//! - [`service`]: the state that all endpoints share. [`local_node`]: the cluster node managed by the
+//!   service.
 //! - [`room`]: relays and saves the edits of one open document.
 //! - [`config`]: the command line.
 //! - [`store`]: the catalog, history, comments, search and webhooks.

@@ -1,4 +1,4 @@
-//! The state that all endpoints (WebSocket, HTTP, control channel) share, and their operations on documents.
+//! Shared state and document operations used by all endpoints (WebSocket, HTTP, and the control channel).
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -72,20 +72,20 @@ pub struct Service {
     pub health: Health,
     /// The log for unauthenticated activity.
     pub stranger_log: UnauthenticatedLog,
-    /// Permits for in-memory files. Without them, queued files could exhaust memory.
+    /// Permits that limit the number of files in memory, so that queued files cannot exhaust it.
     pub files: PermitPool,
     /// Permits for reverting an author's edits, one per document.
     pub reverts: PermitPool,
-    /// Limits slow work on whole documents.
+    /// Concurrency limiter for slow whole-document operations.
     pub exports: ExportLimiter,
-    /// Limits plain text exports, which are quick.
+    /// Concurrency limiter for plain text exports, which are fast.
     pub text_exports: ExportLimiter,
     /// The source of formula values for saves.
     pub live_workbooks: Arc<LiveWorkbooks>,
 }
 
 impl Service {
-    /// Creates the service state, with no open documents. `keys` verify client tokens.
+    /// Creates the service state with no open documents. `keys` is used to verify client tokens.
     pub fn new(
         client: Client,
         settings: &ServerSettings,
@@ -193,7 +193,7 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// There is no such document, or the cluster fails.
+    /// Fails if the document does not exist or a cluster request fails.
     pub async fn info(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
         if self.catalog.find(id).await? == MetaLookup::Nothing && self.has_content(id).await? {
             self.catalog.adopt(id).await?;
@@ -232,7 +232,7 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// The id is in use, or the cluster fails.
+    /// Fails if the id is already in use or a cluster request fails.
     pub async fn create(&self, meta: Meta) -> Result<Meta, CatalogError> {
         self.catalog.insert(&meta, Vec::new()).await?;
         // A client that connected before the document was created will have opened it as plain text.
@@ -242,7 +242,8 @@ impl Service {
         Ok(meta)
     }
 
-    /// Records that a link, session or member was revoked, so no backup can restore it.
+    /// Records that a link, session, or membership was revoked, so that restoring a backup cannot reinstate
+    /// it.
     pub async fn record_revocation(&self, id: &str) {
         if let Some(history) = &self.history {
             history.record_revocation(id).await;
@@ -253,7 +254,7 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// The object store or the cluster fails.
+    /// Fails if a request to the object store or the cluster fails.
     pub async fn reapply_revocations(&self) -> Result<(), Failure> {
         let Some(history) = &self.history else { return Ok(()) };
         let revoked = history.store.list(REVOKED).await?.into_iter().collect();
@@ -268,7 +269,7 @@ impl Service {
     ///
     /// # Errors
     ///
-    /// The cluster fails.
+    /// Fails if a cluster request fails.
     pub async fn corruption_report(&self) -> Result<Option<String>, CatalogError> {
         let slots = self.health.damaged_slots().await?;
         if slots.is_empty() {

@@ -30,7 +30,7 @@ use crate::store::history::store::Store;
 /// Time allowed for saving the last edits after the rooms close.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
 
-/// Reasons why the service fails to start, or stops.
+/// Errors that prevent the service from starting or occur when it stops.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The cluster cannot be reached.
@@ -64,7 +64,7 @@ pub enum StartError {
 /// Runs until SIGTERM or SIGINT, then saves the open documents and returns.
 ///
 /// # Errors
-/// The same as for [`run_until`].
+/// Returns the same errors as [`run_until`].
 pub fn run(settings: ServerSettings) -> Result<(), StartError> {
     raise_open_file_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -78,8 +78,8 @@ pub fn run(settings: ServerSettings) -> Result<(), StartError> {
 /// Runs on the current runtime until `stop` returns a reason. Then it saves the open documents and returns.
 ///
 /// # Errors
-/// The address cannot be bound, the cluster is unreachable or has an unsafe setting, or edits were unsaved at
-/// shutdown.
+/// Fails if the address cannot be bound, if the cluster is unreachable or has an unsafe setting, or if edits
+/// remain unsaved at shutdown.
 pub async fn run_until(
     settings: ServerSettings,
     stop: impl Future<Output = &'static str>,
@@ -169,7 +169,7 @@ fn stopped_early(signal: &str) -> Result<(), StartError> {
 ///
 /// # Errors
 ///
-/// The cluster is unreachable, the archive is unusable, or a document was skipped.
+/// Fails if the cluster is unreachable, the archive is unusable, or a document was skipped.
 pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Result<(), Failure> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(async {
         let mut node = None;

@@ -5,8 +5,8 @@
 //! `appendfsync everysec`. Each thread appends 500,000 per second in batches of 64 while the writer and
 //! syncer are running. The measurement excludes the lock that a real caller would hold.
 //!
-//! Times are wall-clock nanoseconds on the appending thread. With fewer CPUs than threads, the mean includes
-//! the writer's share. The "encode alone" line is the same loop without a store.
+//! Times are wall-clock nanoseconds on the appending thread. If there are fewer CPUs than threads, the mean
+//! includes time used by the writer thread. The "encode alone" line is the same loop without a store.
 
 #![allow(clippy::unwrap_used, reason = "a measurement fails by panicking")]
 

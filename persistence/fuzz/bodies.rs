@@ -33,8 +33,9 @@ pub fn manifest(bytes: &[u8]) {
     }
 }
 
-/// Uses arbitrary bytes as the log of range 0. The first byte selects the mode: the whole file, records after
-/// a valid header, or such records with corrected offsets and CRCs.
+/// Uses arbitrary bytes as the log of range 0. The first byte determines how the input is used: as the whole
+/// file, as records following a valid header, or as records following a valid header with their offsets and
+/// CRCs fixed up.
 pub fn log(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     let file = match kind % 3 {

@@ -17,7 +17,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`]: nothing was written.
+    /// Returns [`Error::Poisoned`] if the store is poisoned, in which case nothing is written.
     pub fn append_atomic<'e>(
         &self,
         effects: impl IntoIterator<Item = (Slot, &'e [u8])>,
@@ -45,7 +45,8 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`]: the copy must not start.
+    /// Returns [`Error::Io`] if the marker cannot be written. In that case, the caller must not start
+    /// copying.
     pub fn mark_incomplete(&self) -> Result<(), Error> {
         let core = self.core();
         if !self.is_incomplete() {
@@ -61,7 +62,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`], [`Error::Poisoned`]: the store is still incomplete.
+    /// Returns [`Error::Io`] or [`Error::Poisoned`] on failure. The store then remains marked as incomplete.
     pub fn mark_complete(&self) -> Result<(), Error> {
         let core = self.core();
         if self.is_incomplete() {

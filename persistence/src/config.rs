@@ -12,7 +12,7 @@ pub enum Fsync {
     Always,
     /// Fsync once per second if there is new data.
     EverySecond,
-    /// No fsync: the operating system decides.
+    /// Do not fsync. The operating system decides when to flush data to disk.
     No,
 }
 
@@ -61,8 +61,8 @@ pub struct Config {
     pub fsync: Fsync,
     /// Thresholds for rewriting a range.
     pub rewriting: RewritePolicy,
-    /// Whether recovery truncates a torn log tail left by a crash. If false, a torn tail counts as corruption
-    /// (`aof-load-truncated`).
+    /// Whether recovery truncates a partially written log tail left by a crash. If false, a partial tail is
+    /// treated as corruption (`aof-load-truncated`).
     pub cut_torn: bool,
     /// Corrupt ranges to leave untouched. They appear empty and must not be appended to.
     pub skipped: Vec<usize>,

@@ -9,7 +9,8 @@ use crate::record::{DEPENDENCY_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader};
 /// Size of an encoded dependency in bytes.
 pub(crate) const DEPENDENCY_BYTES: usize = 17;
 
-/// A condition for a record to be valid: a range's log must reach an offset.
+/// A precondition for a record to be valid: the log of the given range must extend at least to the given
+/// offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Dependency {
     /// Sum of all log end offsets after the record's generation. Orders generations across ranges.
@@ -34,7 +35,7 @@ impl Dependency {
         (range < RANGES).then_some(Dependency { order, range, end })
     }
 
-    /// The dependencies in a run of records. The CRC is not checked.
+    /// Returns the dependencies in a sequence of records, without verifying CRCs.
     pub(crate) fn all_in(mut records: &[u8]) -> impl Iterator<Item = Dependency> {
         let payloads = std::iter::from_fn(move || {
             let (header, rest) = records.split_first_chunk::<RECORD_HEADER_BYTES>()?;
@@ -64,7 +65,7 @@ pub(crate) fn fill_in(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES],
 pub struct RequiredOffsets(Offsets);
 
 impl RequiredOffsets {
-    /// Adds the dependencies of these records. Returns true if they have any.
+    /// Adds the dependencies of these records. Returns true if there was at least one dependency.
     pub fn add(&mut self, records: &[u8]) -> bool {
         let mut any = false;
         for Dependency { range, end, .. } in Dependency::all_in(records) {
@@ -80,8 +81,8 @@ impl RequiredOffsets {
     }
 }
 
-/// Returns the highest offsets, at most `ends`, up to which the logs hold only complete writes. Takes each
-/// range's dependencies in order, with their record offsets.
+/// Returns the highest offsets, not exceeding `ends`, up to which the logs contain only complete writes. The
+/// input lists each range's dependencies in order, along with their record offsets.
 pub(crate) fn consistent_ends(mut ends: Offsets, dependencies: &[&[(u64, Dependency)]]) -> Offsets {
     loop {
         let broken = dependencies.iter().enumerate().find_map(|(range, list)| {

@@ -23,7 +23,7 @@ pub(crate) fn sync_dir(path: &Path) -> Result<(), Error> {
     trace_result("fsync", "cannot fsync", path, fs::sync_dir(path))
 }
 
-/// Renames a file over another one.
+/// Renames a file, replacing the destination.
 pub(crate) fn rename(from: &Path, to: &Path) -> Result<(), Error> {
     trace_result("rename", "cannot rename", from, fs::rename(from, to))
 }

@@ -1,4 +1,4 @@
-//! Store errors. Their messages include the file and offset.
+//! Store errors. The error messages include the file and offset.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ pub enum Error {
         /// The OS error, shared because every waiting caller receives it.
         source: Arc<io::Error>,
     },
-    /// Another process (or another store in this one) has the directory open.
+    /// The directory is already open in another process, or in another store in this process.
     #[error("{}: in use by another process{}", dir.display(), owner.as_deref().map(|id| format!(" ({id})")).unwrap_or_default())]
     InUse {
         /// The directory.
@@ -26,7 +26,7 @@ pub enum Error {
         /// The process id found in the lock file.
         owner: Option<String>,
     },
-    /// The file is corrupt in a way that a crash cannot explain.
+    /// The file has corruption that could not have been caused by a crash.
     #[error("{}: damaged at byte {offset}: {what}", file.display())]
     Damaged {
         /// The file.
@@ -53,11 +53,11 @@ pub enum Error {
         file: PathBuf,
         /// Byte offset of the record in the file.
         offset: u64,
-        /// The caller's reason.
+        /// The reason that the caller gave for the rejection.
         reason: String,
     },
-    /// An earlier write or fsync failed, or the store was closed. It accepts no more writes and acknowledges
-    /// nothing.
+    /// An earlier write or fsync failed, or the store was closed. The store no longer accepts or acknowledges
+    /// writes.
     #[error("the store no longer accepts writes: {reason}")]
     Poisoned {
         /// The first failure.
@@ -86,7 +86,7 @@ pub enum Error {
         /// Description of the problem.
         what: &'static str,
     },
-    /// No range has this number.
+    /// The range number is out of bounds.
     #[error("range {range} does not exist")]
     NoSuchRange {
         /// The requested number.

@@ -16,7 +16,7 @@ use crate::history::Offsets;
 use crate::record::parse_effects;
 use crate::state::Core;
 
-/// Complete records of one range, already written to its file.
+/// A sequence of complete records that have already been written to one range's log file.
 #[derive(Debug, PartialEq, Eq)]
 pub struct RecordRun {
     /// The range, 0 to 15.
@@ -34,7 +34,7 @@ impl RecordRun {
     ///
     /// # Errors
     ///
-    /// [`Error::Unfit`]: the bytes are not complete records.
+    /// Returns [`Error::Unfit`] if the bytes do not consist of complete records.
     pub fn for_each_effect(&self, mut each: impl FnMut(Slot, u64, &[u8])) -> Result<(), Error> {
         let items = parse_effects(self.range, self.start, &self.bytes);
         let items = items.map_err(|what| Error::Unfit { range: self.range, what })?;
@@ -75,7 +75,7 @@ impl Followers {
         Followers { list: Mutex::new(list) }
     }
 
-    /// Publishes a written generation: the records of each range that has any.
+    /// Publishes the records of a newly written generation, skipping ranges that have no new records.
     pub(crate) fn publish<'r>(&self, generation: Generation, runs: impl Iterator<Item = (usize, &'r [u8])>) {
         let mut list = self.list.lock();
         for (range, bytes) in runs {
@@ -136,7 +136,7 @@ pub struct FollowerBatch {
     pub generation: Generation,
 }
 
-/// Follows the log from the time of its creation.
+/// Receives the records that are written to the log after this follower is created.
 #[derive(Debug)]
 pub struct LogFollower {
     core: Arc<Core>,
@@ -163,7 +163,8 @@ impl LogFollower {
     ///
     /// # Errors
     ///
-    /// [`Error::Behind`]: the follower fell too far behind. [`Error::Poisoned`].
+    /// Returns [`Error::Behind`] if the follower has fallen too far behind, or [`Error::Poisoned`] if the
+    /// store is poisoned.
     pub fn take(&mut self) -> Result<FollowerBatch, Error> {
         self.core.poison.check()?;
         // Read the generation before the list, so that the list is guaranteed to contain all of that
@@ -184,7 +185,7 @@ impl LogFollower {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`].
+    /// Returns [`Error::Poisoned`] if the store is poisoned.
     pub async fn wait_for_runs(&self) -> Result<(), Error> {
         self.core.written.wait(Generation(self.told.0 + 1), &self.core.poison).await
     }

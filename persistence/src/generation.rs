@@ -1,4 +1,4 @@
-//! Generations: write and sync progress, and the callers waiting on it.
+//! Tracks write and sync progress by generation, and lets callers wait for a generation.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -83,7 +83,7 @@ impl GenerationWatermark {
         }
     }
 
-    /// Waits, blocking the thread.
+    /// Blocks the current thread until the generation is reached.
     pub(crate) fn wait_blocking(&self, generation: Generation, poison: &Poison) -> Result<(), Error> {
         let mut held = self.threads.lock();
         while self.reached() < generation {

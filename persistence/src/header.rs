@@ -39,7 +39,7 @@ pub(crate) struct Header {
 /// A header decoding error.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum HeaderError {
-    /// Too short, or wrong magic or CRC.
+    /// The header is too short, or its magic number or CRC is wrong.
     Unreadable,
     /// The header is valid but has an unsupported version.
     Version(u16),

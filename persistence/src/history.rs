@@ -128,8 +128,8 @@ mod tests {
 
     use super::*;
 
-    /// A node whose log has one number per write, all in range 0. The test checks the histories against these
-    /// logs.
+    /// A model node whose log stores one number per write, all in range 0. The test checks the histories
+    /// against these logs.
     #[derive(Clone, Default)]
     struct Node {
         history: LogHistory,
@@ -143,8 +143,8 @@ mod tests {
     }
 
     proptest! {
-        /// Three nodes take turns as primary, write, and follow each other. A follower truncates its log to
-        /// the common prefix, or copies the whole log if there is none.
+        /// Three nodes take turns writing as the primary and following each other. A follower truncates its
+        /// log to the common prefix, or copies the whole log if there is no common prefix.
         #[test]
         fn common_prefix_is_identical_in_both_logs(
             steps in prop::collection::vec((0..3usize, 0..3usize, 0..4u32), 1..60)

@@ -21,7 +21,7 @@ impl StoreLayout {
         StoreLayout { skipped: ranges.to_vec(), ..self }
     }
 
-    /// Directory of the empty placeholders for corrupt ranges.
+    /// The directory that contains the empty placeholders for corrupt ranges.
     pub(crate) fn placeholder_dir(&self) -> PathBuf {
         self.dir.join("stand-ins")
     }
@@ -30,7 +30,7 @@ impl StoreLayout {
         &self.dir
     }
 
-    /// Lock file of the process that has the store open.
+    /// The lock file, held by the process that has the store open.
     pub(crate) fn lock(&self) -> PathBuf {
         self.dir.join("lock")
     }
@@ -106,7 +106,7 @@ pub(crate) enum RangeFileName {
     ManifestNew,
     Base(u64),
     Log(u64),
-    /// Not a store file; left untouched.
+    /// A file that does not belong to the store and is left untouched.
     Foreign,
 }
 
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn distinguishes_range_files_from_foreign_files() {
+    fn distinguishes_range_files_from_unrelated_files() {
         let folder = StoreLayout::new(Path::new("/d")).range(3);
         assert_eq!(folder.log(7), Path::new("/d/range-03/log.7"));
         for (name, named) in [

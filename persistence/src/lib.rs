@@ -6,7 +6,7 @@
 //!
 //! # Examples
 //!
-//! An append returns immediately and reaches disk later.
+//! An append returns immediately, and the data is written to disk later.
 //!
 //! ```
 //! use persistence::{Config, Store};
@@ -31,7 +31,7 @@
 //!   back. `header`: file headers.
 //! - `log`: a range's pending buffer, the writer that drains it, the reader, and compaction into a new base
 //!   file.
-//! - `atomic`: multi-slot writes. `dependency`: the items that tie their parts together.
+//! - `atomic`: multi-slot writes. `dependency`: the log items that link the parts of a multi-slot write.
 //! - `base`: writes and reads base files.
 //! - `recovery`: opens a directory as a store; [`RecoveryReport`]. [`check`] and [`repair`] handle
 //!   corruption.

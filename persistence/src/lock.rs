@@ -1,4 +1,4 @@
-//! Restricts a directory to one process at a time.
+//! Ensures that only one process uses a directory at a time.
 
 use std::io::{Seek, Write};
 

@@ -140,8 +140,8 @@ impl Manifest {
 
     /// Replaces the old manifest with this one, using a crash-safe `rename`.
     ///
-    /// [`InstallError::Before`]: the old manifest is in effect. [`InstallError::Unknown`]: after a crash,
-    /// either may be in effect.
+    /// Returns [`InstallError::Before`] if the old manifest is still in effect, or [`InstallError::Unknown`]
+    /// if either manifest may be in effect after a crash.
     pub(crate) fn install(&self, folder: &RangeDir) -> Result<(), InstallError> {
         let (new, path) = (folder.manifest_new(), folder.manifest());
         write_durably(&new, self.encode().as_bytes()).map_err(InstallError::Before)?;

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn first_poison_reason_wins() {
+    fn poisoning_twice_keeps_the_first_reason() {
         let poison = Poison::default();
         assert!(poison.check().is_ok());
         poison.set("the disk is full");

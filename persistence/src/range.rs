@@ -10,7 +10,7 @@ use crate::log::LogFile;
 use crate::log::pending::PendingRecords;
 use crate::manifest::Manifest;
 
-/// Delay before retrying a failed rewrite, for example after a full disk.
+/// Delay before retrying a rewrite that failed, for example because the disk was full.
 const REWRITE_RETRY: Duration = Duration::from_secs(60);
 
 /// One range. Aligned so that the mutexes of two ranges never share a cache line.
@@ -20,7 +20,7 @@ pub(crate) struct Range {
     /// Mutations queued for the writer. This is a leaf lock, acquired while the caller holds its partition
     /// lock.
     pub(crate) pending: Mutex<PendingRecords>,
-    /// Files with unsynced data, and their written end offsets.
+    /// Files with unsynced data, and the offset up to which each has been written.
     pub(crate) unsynced: Mutex<Vec<UnsyncedFile>>,
     /// The on-disk manifest.
     pub(crate) manifest: Mutex<Manifest>,

@@ -14,7 +14,8 @@ use crate::log::pending::NextLog;
 use crate::manifest::Manifest;
 use crate::state::Core;
 
-/// A range being received. It counts as empty until [`RangeReceiver::finish`], even after a crash or a drop.
+/// A range that is being received from another node. The range is treated as empty until
+/// [`RangeReceiver::finish`] is called, even if the process crashes or the receiver is dropped.
 #[derive(Debug)]
 pub struct RangeReceiver {
     new: PendingBase,
@@ -50,7 +51,7 @@ impl RangeReceiver {
     ///
     /// # Errors
     ///
-    /// [`Error::SlotNotDumped`]: the slot was not started. [`Error::Io`].
+    /// Returns [`Error::SlotNotDumped`] if the slot was not started, or [`Error::Io`] if an I/O error occurs.
     pub fn end_slot(&mut self, slot: Slot) -> Result<(), Error> {
         self.new.base.end_slot(slot)
     }
@@ -64,7 +65,8 @@ impl RangeReceiver {
     ///
     /// # Errors
     ///
-    /// [`Error::SlotNotDumped`]: a slot is missing. [`Error::Poisoned`], [`Error::Io`].
+    /// Returns [`Error::SlotNotDumped`] if a slot is missing, [`Error::Poisoned`] if the store is poisoned,
+    /// or [`Error::Io`] if an I/O error occurs.
     pub fn finish(mut self) -> Result<RewriteReport, Error> {
         let written = self.new.base.finish()?;
         let core = Arc::clone(&self.new.core);

@@ -12,7 +12,7 @@ pub(crate) const RECORD_HEADER_BYTES: usize = 16;
 /// Item header size in bytes.
 pub(crate) const ITEM_HEADER_BYTES: usize = 6;
 
-/// Maximum payload size in bytes. A record accepts another item while below its target size.
+/// Maximum payload size in bytes. Items can be added to a record as long as it is below its target size.
 const PAYLOAD_BYTES_MAX: usize = RECORD_BYTES_TARGET + ITEM_BYTES_MAX;
 
 /// Reserved slot number for the table of cutoffs.
@@ -38,8 +38,8 @@ impl RecordHeader {
         RecordHeader { crc: u32_at(0), length: u32_at(4), offset }
     }
 
-    /// Returns why this header is invalid at this offset with `remaining` bytes left in the file, or `None`
-    /// if it is valid.
+    /// Validates this header, given its offset and the `remaining` bytes in the file. Returns the reason it
+    /// is invalid, or `None` if it is valid.
     pub(crate) fn invalid_reason(&self, offset: u64, remaining: u64) -> Option<&'static str> {
         if !is_payload_length(self.length) {
             Some("invalid record length")
@@ -52,7 +52,8 @@ impl RecordHeader {
         }
     }
 
-    /// Returns true if these bytes, possibly fewer than 16, can start a record header at this offset.
+    /// Returns true if these bytes could be the start of a record header at this offset. The input may be
+    /// shorter than 16 bytes.
     pub(crate) fn is_valid_prefix(bytes: &[u8], offset: u64) -> bool {
         let length = bytes.get(4..).and_then(|rest| rest.first_chunk());
         length.is_none_or(|length| is_payload_length(u32::from_le_bytes(*length)))
@@ -76,7 +77,7 @@ pub(crate) fn crc_of(header: &[u8; RECORD_HEADER_BYTES], payload: &[u8]) -> u32 
     crc_with_length(RecordHeader::decode(header).length, header, payload)
 }
 
-/// Computes a record's CRC using this length instead of the header's.
+/// Computes a record's CRC using the given length instead of the length in the header.
 pub(crate) fn crc_with_length(length: u32, header: &[u8; RECORD_HEADER_BYTES], payload: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&length.to_le_bytes());
@@ -85,7 +86,7 @@ pub(crate) fn crc_with_length(length: u32, header: &[u8; RECORD_HEADER_BYTES], p
     hasher.finalize()
 }
 
-/// Sets the CRC of each record in a run of records. Their lengths must be set.
+/// Fills in the CRC of each record in a sequence. The record lengths must already be set.
 pub(crate) fn seal(mut records: &mut [u8]) {
     while let Some((header, rest)) = records.split_first_chunk_mut::<RECORD_HEADER_BYTES>() {
         let length = (RecordHeader::decode(header).length as usize).min(rest.len());
@@ -192,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn truncated_item_reports_its_position() {
+    fn error_for_truncated_item_includes_its_position() {
         let mut payload = [item(7, b"one"), item(8, b"two")].concat();
         payload.pop();
         let read: Vec<_> = Items::new(&payload).map(|item| item.map(|item| item.slot)).collect();

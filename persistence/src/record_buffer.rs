@@ -21,7 +21,7 @@ pub(crate) struct RecordBuffer {
 pub(crate) struct InvalidRecordItem;
 
 impl RecordBuffer {
-    /// An empty buffer whose first record will have this offset.
+    /// Creates an empty buffer whose first record will have the given offset.
     pub(crate) fn new(start: u64) -> RecordBuffer {
         RecordBuffer { bytes: Vec::new(), record: 0, start, closed: false }
     }
@@ -86,8 +86,8 @@ impl RecordBuffer {
         self.bytes.is_empty()
     }
 
-    /// Moves the records, still without CRCs, to `spare`. The buffer continues after them, reusing the
-    /// allocation of `spare`.
+    /// Moves the records to `spare` without computing their CRCs. The buffer takes over the allocation of
+    /// `spare` and continues at the next offset.
     pub(crate) fn take(&mut self, spare: &mut Vec<u8>) {
         self.start = self.end();
         self.record = 0;

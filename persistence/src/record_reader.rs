@@ -12,7 +12,8 @@ use crate::record::{RECORD_HEADER_BYTES, RecordHeader, crc_of, offset_at};
 /// Read buffer size in bytes.
 const READ_BYTES: usize = 256 * 1024;
 
-/// Reads a file's records, from its header up to its length when opened.
+/// Reads a file's records, starting after the header and stopping at the length that the file had when it was
+/// opened.
 #[derive(Debug)]
 pub(crate) struct RecordReader {
     path: PathBuf,

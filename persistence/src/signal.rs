@@ -1,4 +1,4 @@
-//! Wakes the writer and the syncer. Costs only one load if they are already awake.
+//! Wakes the writer and the syncer. If they are already awake, this costs only a single atomic load.
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
@@ -18,7 +18,7 @@ pub(crate) enum Urgency {
 #[derive(Debug, Default)]
 pub(crate) struct Signal {
     level: AtomicU8,
-    /// The level that wakes the sleeping thread.
+    /// The urgency level at which the sleeping thread is woken.
     sleeper: Mutex<u8>,
     raised: Condvar,
 }
@@ -49,7 +49,7 @@ impl Signal {
         }
     }
 
-    /// Resets the level. Call it before looking for work.
+    /// Resets the urgency level. Call this before checking for work.
     pub(crate) fn clear(&self) {
         self.level.swap(0, Ordering::AcqRel);
     }
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waiter_wakes_only_when_its_level_is_reached() {
+    fn waiter_wakes_only_at_the_requested_urgency_level() {
         let signal = Signal::default();
         signal.raise(Urgency::Soon);
         signal.wait(Urgency::Soon, None);

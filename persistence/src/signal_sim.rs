@@ -33,7 +33,7 @@ impl Signal {
         }
     }
 
-    /// Resets the level. Call it before looking for work.
+    /// Resets the urgency level. Call this before checking for work.
     pub(crate) fn clear(&self) {
         self.level.store(0, Ordering::Release);
     }

@@ -33,7 +33,7 @@ pub(crate) struct Core {
     pub(crate) open_generation: AtomicU64,
     pub(crate) written: GenerationWatermark,
     pub(crate) durable: GenerationWatermark,
-    /// The highest generation whose durability a caller is awaiting.
+    /// The highest generation that a caller is waiting on for durability.
     pub(crate) wanted_durable: AtomicU64,
     /// True while an fsync is running.
     pub(crate) syncing: AtomicBool,

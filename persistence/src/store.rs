@@ -51,7 +51,7 @@ struct Owner {
 /// Store status, for INFO and metrics.
 #[derive(Debug, Clone)]
 pub struct StoreStatus {
-    /// Why the store has stopped accepting writes, if it has.
+    /// The reason the store stopped accepting writes, or `None` if it still accepts them.
     pub poisoned: Option<Arc<str>>,
     /// The last written generation.
     pub written: Generation,
@@ -71,12 +71,12 @@ impl Store {
     /// Opens or creates the store in a directory and replays its contents. Ranges are replayed in parallel,
     /// each in order.
     ///
-    /// Nothing is written until [`Store::start`] or until the [`Store::drivers`] are stepped.
+    /// Nothing is written until you call [`Store::start`] or step the [`Store::drivers`] manually.
     ///
     /// # Errors
     ///
-    /// [`Error::InUse`], [`Error::Damaged`], [`Error::Version`], [`Error::Replay`]: no live file was
-    /// changed. [`Error::Io`].
+    /// Returns [`Error::InUse`], [`Error::Damaged`], [`Error::Version`], or [`Error::Replay`] without
+    /// modifying any live file. Returns [`Error::Io`] if an I/O error occurs.
     pub fn open(config: &Config, replay: &impl Replay) -> Result<(Store, RecoveryReport), Error> {
         let layout = StoreLayout::new(&config.dir).with_skipped(&config.skipped);
         let (lock, recovered, report) = recovery::open(&layout, config.cut_torn, replay)?;
@@ -151,7 +151,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`]: nothing was appended.
+    /// Returns [`Error::Poisoned`] if the store is poisoned, in which case nothing is appended.
     #[inline]
     pub fn append(&self, slot: Slot, encode: impl FnOnce(&mut Vec<u8>)) -> Result<AppendOutcome, Error> {
         let core = &*self.owner.core;
@@ -191,15 +191,16 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`].
+    /// Returns [`Error::Poisoned`] if the store is poisoned.
     pub async fn wait_written(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
         core.request_write(generation);
         core.written.wait(generation, &core.poison).await
     }
 
-    /// Triggers the write of a generation without waiting for it. The calling thread writes it, unless an
-    /// fsync is running or the writer is busy, in which case the writer does so right away.
+    /// Triggers a write of the generation without waiting for the writer. The write normally runs on the
+    /// calling thread. If an fsync is running or the writer is busy, the writer performs it as soon as
+    /// possible instead.
     pub fn write_now(&self, generation: Generation) {
         let core = &*self.owner.core;
         if self.written() >= generation {
@@ -216,26 +217,26 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`].
+    /// Returns [`Error::Poisoned`] if the store is poisoned.
     pub fn wait_written_blocking(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
         core.request_write(generation);
         core.wait_written_blocking(generation)
     }
 
-    /// Waits until a generation is durable. The next fsync starts immediately under every policy and serves
-    /// all waiters.
+    /// Waits until a generation is durable. Regardless of the fsync policy, the next fsync starts immediately
+    /// and is shared by all waiting callers.
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`].
+    /// Returns [`Error::Poisoned`] if the store is poisoned.
     pub async fn wait_durable(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
         core.request_sync(generation);
         core.durable.wait(generation, &core.poison).await
     }
 
-    /// Starts the next fsync immediately under every policy, without waiting for it.
+    /// Starts the next fsync immediately, regardless of the fsync policy. Does not wait for it to finish.
     pub fn request_sync(&self, generation: Generation) {
         self.owner.core.request_sync(generation);
     }
@@ -244,7 +245,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`].
+    /// Returns [`Error::Poisoned`] if the store is poisoned.
     pub async fn wait_durable_passive(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
         core.durable.wait(generation, &core.poison).await
@@ -254,7 +255,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`].
+    /// Returns [`Error::Poisoned`] if the store is poisoned.
     pub fn wait_durable_blocking(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
         core.request_sync(generation);
@@ -309,8 +310,8 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::RewriteRunning`], [`Error::NoSuchRange`], [`Error::Poisoned`], [`Error::Io`] (the store
-    /// remains intact).
+    /// Returns [`Error::RewriteRunning`], [`Error::NoSuchRange`], [`Error::Poisoned`], or [`Error::Io`] if
+    /// the rewrite cannot start. An I/O error leaves the store intact.
     pub fn begin_rewrite(&self, range: usize) -> Result<Rewrite, Error> {
         Rewrite::begin(&self.owner.core, range)
     }
@@ -338,8 +339,8 @@ impl Store {
         }
     }
 
-    /// Schedules removal of the journal and the old writes it still holds. The next group commit creates a
-    /// new one.
+    /// Schedules removal of the journal, including the old writes that it still contains. The next group
+    /// commit creates a new journal.
     pub fn drop_journal(&self) {
         self.owner.core.drop_journal.store(true, Ordering::Release);
         self.owner.core.syncer_signal.raise(Urgency::Now);
@@ -384,7 +385,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`].
+    /// Returns [`Error::Io`] if an I/O error occurs.
     pub fn read_log(&self, range: usize, from: u64, until: u64) -> Result<Option<LogChunk>, Error> {
         let core = &*self.owner.core;
         let state = core.ranges.get(range).ok_or(Error::NoSuchRange { range })?;
@@ -406,7 +407,8 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::RewriteRunning`], [`Error::NoSuchRange`], [`Error::Poisoned`], [`Error::Io`].
+    /// Returns [`Error::RewriteRunning`] if the range is being rewritten, [`Error::NoSuchRange`] if it does
+    /// not exist, [`Error::Poisoned`] if the store is poisoned, or [`Error::Io`] if an I/O error occurs.
     pub fn receive(&self, range: usize, start: u64) -> Result<RangeReceiver, Error> {
         RangeReceiver::begin(&self.owner.core, range, start)
     }
@@ -426,7 +428,8 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`]: the old history is still in effect, or the store is poisoned.
+    /// Returns [`Error::Io`] if the history cannot be written. In that case, either the old history remains
+    /// in effect or the store is poisoned.
     pub fn set_history(&self, history: LogHistory) -> Result<(), Error> {
         let core = &*self.owner.core;
         let mut noted = core.history.lock();
@@ -458,7 +461,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`] or [`Error::Io`]: not everything is durable.
+    /// Returns [`Error::Poisoned`] or [`Error::Io`] if some data could not be made durable.
     pub fn close(&self) -> Result<(), Error> {
         let core = &*self.owner.core;
         if let Some((mut writer, mut syncer)) = self.drivers() {

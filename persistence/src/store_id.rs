@@ -7,7 +7,7 @@ use rustidocs_runtime::rng;
 use shared::node_id::{NodeId, ParseNodeIdError};
 
 /// 160 random bits, generated when the store is created and formatted like a node id. If the directory is
-/// deleted and recreated, the store gets a new id even though the node keeps its own.
+/// deleted and recreated, the store gets a new id even though the node id stays the same.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StoreId(NodeId);
 

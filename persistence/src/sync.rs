@@ -18,8 +18,8 @@ use crate::range::UnsyncedFile;
 use crate::state::Core;
 use crate::sync_threads::SyncThreads;
 
-/// A store's only syncer. It is passive: a thread ([`Store::start`](crate::Store::start)) or a simulation
-/// drives it.
+/// The store's single syncer. It does not run on its own and must be driven by a thread
+/// ([`Store::start`](crate::Store::start)) or a simulation.
 #[derive(Debug)]
 pub struct Syncer {
     pub(crate) core: Arc<Core>,
@@ -168,8 +168,8 @@ impl Syncer {
             .inspect_err(|error| self.core.poison(error))
     }
 
-    /// Makes these logs' written data durable through the journal. Syncs the logs instead if the journal is
-    /// missing or full.
+    /// Uses the journal to make the data written to these logs durable. Syncs the logs directly if the
+    /// journal is missing or full.
     fn commit(&mut self, logs: &[(usize, Arc<LogFile>)], tell: &mut dyn FnMut()) -> Result<(), Error> {
         if self.journal.is_none() && !self.without_journal {
             let created = Journal::create(&self.core.layout);

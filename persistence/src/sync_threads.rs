@@ -89,7 +89,7 @@ impl Drop for SyncThreads {
 type QueueGuard<'w> = parking_lot::MutexGuard<'w, Queue>;
 
 impl State {
-    /// Syncs a file taken from the queue, releasing the lock while it does.
+    /// Syncs one file from the queue. The lock is released for the duration of the fsync.
     fn sync_one<'w>(&'w self, mut queue: QueueGuard<'w>, file: &LogFile) -> QueueGuard<'w> {
         queue.running += 1;
         drop(queue);

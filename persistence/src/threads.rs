@@ -54,8 +54,8 @@ impl Threads {
         })
     }
 
-    /// Returns a closure that writes a range's journal-only bytes to its file. The caller can release the
-    /// lock on the threads before calling it.
+    /// Returns a closure that writes any data that exists only in the journal to a range's log file. The
+    /// caller can release the lock on the threads before calling the closure.
     pub(crate) fn flush(&self, range: usize) -> impl FnOnce() -> Result<(), Error> + use<> {
         let writer = Arc::clone(&self.lent);
         move || writer.lock().flush(range)

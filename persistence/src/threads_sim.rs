@@ -1,5 +1,5 @@
-//! Drives the writer and syncer on a simulated machine, from two tasks and from any caller that would block
-//! on them.
+//! Drives the writer and syncer on a simulated machine. They are run by two tasks, and also by any caller
+//! that would otherwise block on them.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,7 +16,7 @@ use crate::signal::Urgency;
 use crate::state::Core;
 use crate::sync::{NextSync, Syncer};
 
-/// The writer and syncer, shared for stepping.
+/// Shared handles used to step the writer and syncer.
 pub(crate) type Drivers = Mutex<(LogWriter, Syncer)>;
 
 #[derive(Debug)]
@@ -42,7 +42,7 @@ impl Threads {
         })
     }
 
-    /// Returns a closure that writes a range's journal-only bytes to its file.
+    /// Returns a closure that writes any data that exists only in the journal to a range's log file.
     pub(crate) fn flush(&self, range: usize) -> impl FnOnce() -> Result<(), Error> + use<> {
         let drivers = Arc::clone(&self.drivers);
         move || drivers.lock().0.flush(range)
@@ -60,7 +60,7 @@ impl Threads {
     }
 }
 
-/// Does the threads' work while the caller blocks.
+/// Runs the writer and syncer on behalf of a caller that is blocked on them.
 pub(crate) fn drive(core: &Core) -> Result<(), Error> {
     let Some(drivers) = core.drivers.lock().upgrade() else {
         core.poison_with_reason("the store has no active driver");

@@ -29,7 +29,8 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Unfit`]: nothing was appended. [`Error::Poisoned`].
+    /// Returns [`Error::Unfit`] without appending anything if the records are invalid, or [`Error::Poisoned`]
+    /// if the store is poisoned.
     pub fn append_records<'r>(&self, runs: &[(usize, &'r [u8])]) -> Result<UnappliedRecords<'r>, Error> {
         let core = self.core();
         let (mut ends, mut effects) = (self.ends(), Vec::new());
@@ -56,7 +57,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`]: an effect cannot be applied.
+    /// Returns [`Error::Poisoned`] if a mutation cannot be applied.
     pub fn apply(
         &self,
         unapplied: UnappliedRecords<'_>,

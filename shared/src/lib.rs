@@ -17,12 +17,13 @@
 //!
 //! # Layout
 //!
-//! - [`limits`]: every limit by name, with its unit.
+//! - [`limits`]: named constants for all limits, with their units.
 //! - [`slot`], [`slot_set`], [`epoch`], [`node_id`], [`offset`]: concepts of the Redis Cluster specification.
 //! - [`names`]: a document's key and channel names.
 //! - [`messages`]: markers for translatable strings.
 //! - [`resp`]: the protocol between clients and nodes.
-//! - [`protocol`]: document channel messages: y-protocols, byte for byte, and *saved*.
+//! - [`protocol`]: the messages on a document channel, which are standard y-protocols messages plus the
+//!   *saved* message.
 
 pub mod epoch;
 pub mod limits;

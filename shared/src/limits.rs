@@ -19,13 +19,13 @@ pub use team::*;
 /// Number of hash slots (Redis Cluster specification, key distribution model).
 pub const SLOTS: usize = 16_384;
 
-/// Partitions of a node's keyspace, each behind one lock: slot >> 6.
+/// Number of partitions in a node's keyspace, each with its own lock. A slot's partition index is slot >> 6.
 pub const PARTITIONS: usize = 256;
 
 /// Slots per on-disk directory.
 pub const SLOTS_PER_RANGE: usize = 1_024;
 
-/// Slot ranges, and thus directories, per node.
+/// Number of slot ranges per node. Each range has its own directory.
 pub const RANGES: usize = SLOTS / SLOTS_PER_RANGE;
 
 /// Maximum cluster size: the specification's "up to 1000 nodes".
@@ -40,8 +40,8 @@ pub const TRANSFERS_TAKEN_MAX: usize = 64;
 /// Maximum number of slot transfers in `nodes.conf`.
 pub const TRANSFERS_RECORDED_MAX: usize = TRANSFERS_MAX + TRANSFERS_TAKEN_MAX;
 
-/// Size of the `nodes.conf` journal, in bytes. Holds about fifty changes for a small cluster. A change that
-/// does not fit rewrites the file immediately.
+/// Size of the `nodes.conf` journal, in bytes. This is enough for about fifty changes in a small cluster. If
+/// a change does not fit, the file is rewritten immediately.
 pub const NODES_CONF_JOURNAL_BYTES: usize = 128 * 1024;
 
 /// Maximum number of completed slot transfers listed by `CLUSTER GETSLOTMIGRATIONS`.
@@ -57,7 +57,8 @@ pub const TRANSFERS_REFUSED_MAX: usize = 1_024;
 /// Additional replicas are updated asynchronously.
 pub const IN_SYNC_COPIES_MAX: usize = 16;
 
-/// Highest epoch that a node accepts. Otherwise one forged packet could exhaust the election epochs.
+/// Highest epoch that a node accepts. Without this limit, a single forged packet could use up all the epochs
+/// available for elections.
 pub const EPOCH_MAX: u64 = 1 << 48;
 
 /// Maximum cluster bus packet size, in bytes. A published message and its channel must fit in one packet.
@@ -87,24 +88,24 @@ pub const INTEREST_KEPT_MS_MAX: u64 = 1_000;
 /// Maximum number of inbound cluster bus links: one per peer, plus headroom for reconnects.
 pub const BUS_LINKS_MAX: usize = 2 * CLUSTER_NODES_MAX;
 
-/// Maximum number of concurrent TLS handshakes on the cluster bus, per direction. Each briefly occupies the
-/// bus thread, so gossip never waits behind more than a few.
+/// Maximum number of concurrent TLS handshakes on the cluster bus, per direction. Each handshake briefly
+/// blocks the bus thread, so this limits how long gossip can be delayed.
 pub const BUS_HANDSHAKES_MAX: usize = 16;
 
-/// Maximum number of requests from one client that a node forwards in a batch before replying. Reduced while
-/// replies are large.
+/// Maximum number of requests from one client that a node forwards in a batch before replying. The node uses
+/// smaller batches when replies are large.
 pub const PROXY_BATCH_REQUESTS_MAX: usize = 1_024;
 
-/// Number of request bytes from one client that triggers forwarding of the batch. The last request may exceed
-/// this.
+/// Size at which a client's batch of requests is forwarded, in bytes. The last request may push the batch
+/// over this limit.
 pub const PROXY_BATCH_BYTES_MAX: usize = 1024 * 1024;
 
 /// Number of connections per peer, shared by one worker's clients. With two connections, a large reply delays
 /// only half of the clients.
 pub const PROXY_LINKS_PER_PEER: usize = 2;
 
-/// Maximum number of dedicated peer connections. Each belongs to one client while it blocks on or watches
-/// keys.
+/// Maximum number of dedicated peer connections. A client has exclusive use of a connection while it is
+/// blocked on keys or watching them.
 pub const PROXY_DEDICATED_MAX: usize = 1_024;
 
 /// Maximum number of idle dedicated connections per worker.
@@ -142,21 +143,22 @@ pub const REPLY_BYTES_MAX: usize = 1024 * 1024 * 1024;
 /// Maximum reply nesting depth that the cluster client reads.
 pub const REPLY_NESTING_MAX: usize = 16;
 
-/// Maximum number of in-flight requests per cluster client connection. A server at full speed handles them in
-/// two milliseconds.
+/// Maximum number of in-flight requests per cluster client connection. At peak throughput, a server handles
+/// this many in two milliseconds.
 pub const IN_FLIGHT_REQUESTS_MAX: usize = 4_096;
 
 /// Maximum bytes of queued or in-flight requests per connection.
 pub const IN_FLIGHT_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Bytes that the cluster client batches into one socket write. A larger request is written alone.
+/// Maximum number of bytes that the cluster client batches into one socket write. Larger requests are written
+/// separately.
 pub const WRITE_GATHER_BYTES: usize = 256 * 1024;
 
 /// Maximum number of messages queued per subscription. The busiest document sends this many in a fifth of a
 /// second.
 pub const SUBSCRIPTION_MESSAGES_MAX: usize = 4_096;
 
-/// Maximum bytes queued per subscription. The last message may exceed this.
+/// Maximum number of bytes queued per subscription. The last message may push the queue over this limit.
 pub const SUBSCRIPTION_BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// Interval between *saved* barriers on the same shard, in milliseconds. Edits are batched during this
@@ -166,11 +168,11 @@ pub const BARRIER_INTERVAL_MS: u64 = 20;
 /// Maximum bytes of published but unsaved edits per client.
 pub const UNSAVED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Edits read from a document's log per request.
+/// Number of edits read from a document's log in each request.
 pub const LOG_PAGE_ENTRIES: usize = 4_096;
 
-/// Maximum document log size that a reader accepts, in bytes. This is two million edits that no service has
-/// saved.
+/// Maximum document log size that a reader accepts, in bytes. This is enough for a backlog of two million
+/// edits that have not been saved by a service.
 pub const LOG_BYTES_MAX: usize = STATE_BYTES_MAX;
 
 /// Maximum document id length, in bytes.
@@ -179,12 +181,12 @@ pub const DOCUMENT_ID_BYTES_MAX: usize = 200;
 /// Maximum document title length, in bytes.
 pub const DOCUMENT_TITLE_BYTES_MAX: usize = 1_000;
 
-/// Maximum bytes queued for one WebSocket client before it counts as too slow. A few seconds of traffic on a
-/// busy document.
+/// Maximum number of bytes queued for a WebSocket client before it is considered too slow. This amounts to a
+/// few seconds of traffic on a busy document.
 pub const OUTBOX_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Maximum sustained messages per second from one WebSocket client. Faster than anyone types, and enough for
-/// a script that pastes.
+/// Maximum sustained message rate for one WebSocket client, per second. This is faster than anyone can type,
+/// and high enough for a script that pastes text.
 pub const CLIENT_MESSAGES_PER_SECOND_MAX: u32 = 5_000;
 
 /// Maximum message burst from one WebSocket client.
@@ -197,11 +199,12 @@ pub const CONNECTIONS_MAX: usize = 20_000;
 /// connection evicts an older one.
 pub const STRANGERS_MAX: usize = 1_000;
 
-/// Maximum bytes a WebSocket can send before it is authorized. Large enough for the tokens for several
-/// documents.
+/// Maximum number of bytes that a WebSocket client can send before it is authorized. This leaves room for
+/// several document tokens.
 pub const STRANGER_BYTES_MAX: usize = 32 * 1024;
 
-/// Maximum number of documents a WebSocket can request before it is authorized for one.
+/// Maximum number of documents that a WebSocket client can request before it has been authorized for any of
+/// them.
 pub const STRANGER_DOCUMENTS_MAX: usize = 16;
 
 /// Maximum number of log lines per minute that the document service writes about unauthorized clients.
@@ -210,8 +213,8 @@ pub const STRANGER_LOG_LINES_MAX: usize = 10;
 /// Maximum length of the reason in a log line about an unauthorized client, in bytes.
 pub const STRANGER_LOG_LINE_BYTES_MAX: usize = 300;
 
-/// File descriptors that the document service reserves for node connections and spreadsheet processes. If the
-/// open file limit is low, it reserves a quarter of it.
+/// Number of file descriptors that the document service reserves for node connections and spreadsheet
+/// processes. If the open file limit is low, a quarter of the limit is reserved instead.
 pub const OPEN_FILES_RESERVED: usize = 2_048;
 
 /// Maximum HTTP request head size, in bytes. Large enough for the largest token plus some cookies.
@@ -260,8 +263,8 @@ pub const ROOM_INBOX_MESSAGES_MAX: usize = 1_024;
 /// reading from that document's clients.
 pub const ROOM_PUBLISHING_MAX: usize = 4_096;
 
-/// Maximum total size of the edits awaiting a publish acknowledgment, in bytes. The last edit may exceed
-/// this.
+/// Maximum total size of the edits awaiting a publish acknowledgment, in bytes. The last edit may push the
+/// total over this limit.
 pub const ROOM_PUBLISHING_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// Maximum number of awareness and stateless messages per document awaiting a publish acknowledgment. Any
@@ -269,7 +272,7 @@ pub const ROOM_PUBLISHING_BYTES_MAX: usize = 8 * 1024 * 1024;
 pub const ROOM_PRESENCE_PUBLISHING_MAX: usize = 4_096;
 
 /// Maximum total size of the awareness and stateless messages awaiting a publish acknowledgment, in bytes.
-/// The last message may exceed this.
+/// The last message may push the total over this limit.
 pub const ROOM_PRESENCE_PUBLISHING_BYTES_MAX: usize = AWARENESS_BYTES_MAX;
 
 /// Maximum number of messages that a room processes and relays as one batch.
@@ -287,7 +290,8 @@ pub const DOCUMENTS_LISTED_MAX: usize = 1_000;
 /// Maximum token size, in bytes. Proxies accept about 8 KiB of headers.
 pub const TOKEN_BYTES_MAX: usize = 4 * 1024;
 
-/// Minimum token signing secret size, in bytes: the hash length (RFC 7518, 3.2).
+/// Minimum size of the token signing secret, in bytes. This equals the size of the hash output (RFC 7518,
+/// 3.2).
 pub const TOKEN_SECRET_BYTES_MIN: usize = 32;
 
 /// Maximum public key set (JWKS) size, in bytes. Large enough for a few hundred keys.
@@ -303,8 +307,8 @@ pub const AUTHOR_BYTES_MAX: usize = 8 * PERSON_BYTES_MAX;
 /// Maximum number of active links per document.
 pub const DOCUMENT_LINKS_MAX: usize = 1_000;
 
-/// Maximum number of link changes queued per connection. A connection that misses some rechecks its
-/// permissions anyway.
+/// Maximum number of link changes queued per connection. If the queue overflows, the connection still
+/// rechecks its permissions.
 pub const LINK_CHANGES_MAX: usize = 64;
 
 /// Maximum control channel request size, in bytes.
@@ -334,8 +338,8 @@ pub const LONG_MESSAGES_MAX: usize = 8;
 /// Maximum number of concurrent large messages per user.
 pub const PERSON_LONG_MESSAGES_MAX: usize = 2;
 
-/// Minimum transfer rate of a large message while other clients may be waiting for its permit, in bytes per
-/// second. Equal to 1 Mbit/s.
+/// Minimum transfer rate for a large message, in bytes per second (1 Mbit/s). It is enforced when other
+/// clients may be waiting to send large messages.
 pub const LONG_MESSAGE_BYTES_PER_SECOND_MIN: usize = 125_000;
 
 /// Chunk size for splitting large updates, in bytes. Each chunk merges in a millisecond and is relayed before
@@ -346,7 +350,8 @@ pub const PIECE_BYTES: usize = 256 * 1024;
 /// The client resends it whenever its caret moves.
 pub const AWARENESS_STATE_BYTES_MAX: usize = 128 * 1024;
 
-/// Maximum total awareness state per document, in bytes. Later states are dropped.
+/// Maximum total size of a document's awareness states, in bytes. Once the limit is reached, new states are
+/// dropped.
 pub const AWARENESS_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// Maximum number of clients per awareness message.
@@ -356,16 +361,16 @@ pub const AWARENESS_CLIENTS_MAX: usize = 1_024;
 /// few.
 pub const CONNECTION_PRESENCES_MAX: usize = 16;
 
-/// Maximum size of a document produced by editors and imports, in bytes as one Yjs update. Large enough for
-/// the largest message on top of existing content.
+/// Maximum size of a document produced by editors and imports, in bytes, when encoded as a single Yjs update.
+/// This leaves room to apply a maximum-size message to existing content.
 pub const DOCUMENT_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// Maximum estimated memory usage of a document that a service accepts, in bytes, regardless of available
 /// memory. The estimate is at least four times the document's encoded size.
 pub const DOCUMENT_WEIGHT_BYTES_MAX: usize = 8 * DOCUMENT_BYTES_MAX;
 
-/// Maximum saved document size that can be loaded, in bytes. Twice what a service accepts, because two
-/// services may accept edits concurrently.
+/// Maximum size of a saved document that can be loaded, in bytes. This is twice the size that a service
+/// accepts, because two services may accept edits concurrently.
 pub const STATE_BYTES_MAX: usize = DOCUMENT_WEIGHT_BYTES_MAX / 2;
 
 /// Maximum client clock. The merge engine uses signed 32-bit integers for lengths and clock differences.
@@ -375,7 +380,8 @@ pub const CLOCK_MAX: u32 = (1 << 31) - 1;
 /// memory once applied.
 pub const UPDATE_BLOCKS_MAX: usize = 1 << 20;
 
-/// Maximum number of distinct clients per update. Even a state that merges years of sessions has fewer.
+/// Maximum number of distinct clients per update. Even a document with years of editing sessions stays below
+/// this limit.
 pub const UPDATE_CLIENTS_MAX: usize = 1 << 16;
 
 /// Maximum number of edits between the same neighbors that the merge engine examines per update. Two users
@@ -403,7 +409,7 @@ pub const FORMULA_STORED_BYTES_MAX: usize = 64 * 1024;
 pub const UNSENT_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Number of reply bytes that a worker produces for one client before yielding to other clients. The last
-/// reply may exceed this.
+/// reply may push the total over this limit.
 pub const BATCH_REPLY_BYTES_MAX: usize = 1024 * 1024;
 
 /// Maximum nesting depth of shared types, and of plain values within one. A nested list in an editor takes
@@ -416,8 +422,8 @@ pub const ROOTS_LISTED_MAX: usize = 100;
 /// Maximum length of a name in the list of additional root types, in characters.
 pub const ROOT_NAME_CHARS_MAX: usize = 40;
 
-/// Maximum unlisted data in `meta`, and non-text data in `content`, in bytes. Clients store a title or some
-/// formatting there.
+/// Size above which data in `meta`, or non-text data in `content`, is listed as an additional root type, in
+/// bytes. Clients commonly store a title or some formatting there.
 pub const ROOT_USUAL_BYTES_MAX: usize = 4 * 1024;
 
 /// Maximum size of a logged write or entry in a range file, in bytes. No client command is larger. The sum of
@@ -429,18 +435,19 @@ pub const ITEM_BYTES_MAX: usize = 2 * QUERY_BUFFER_BYTES_MAX;
 pub const RECORD_BYTES_TARGET: usize = 1024 * 1024;
 
 /// Maximum size of the writes buffered per range before they reach disk, in bytes. Beyond this, replies are
-/// delayed. The fastest writer on one range produces this much in half a second.
+/// delayed. At peak throughput, a single range reaches the limit in half a second.
 pub const RANGE_PENDING_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Capacity that a range's pending buffer retains after a burst, in bytes. The fastest writer fills it in two
-/// milliseconds.
+/// Capacity that a range's pending buffer retains after a burst, in bytes. This is two milliseconds of writes
+/// at peak throughput.
 pub const RANGE_PENDING_BYTES_KEPT: usize = 1024 * 1024;
 
-/// Maximum bytes of written records queued for a replication link: a few seconds' worth for the fastest
-/// writer. A link that falls further behind restarts from the log files.
+/// Maximum size of the written records queued for a replication link, in bytes. This is a few seconds of
+/// writes at peak throughput. A link that lags by more than this restarts from the log files.
 pub const FOLLOWED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Maximum number of spans in a log's history. A replica that missed more failovers needs a full sync.
+/// Maximum number of spans in a log's history. A replica that has missed more failovers than this needs a
+/// full sync.
 pub const HISTORY_STRETCHES_MAX: usize = 16;
 
 /// How long writes are batched when no caller is waiting, in milliseconds. These writes can be lost on
@@ -464,7 +471,7 @@ pub const TLS_FILES_LOOK_MS: u64 = 5_000;
 /// flush.
 pub const WRITEBACK_BYTES: u64 = 1024 * 1024;
 
-/// Initial size of a store's journal, in bytes. Holds a few dozen group commits.
+/// Initial size of a store's journal, in bytes. This is enough for a few dozen group commits.
 pub const JOURNAL_BYTES_MIN: usize = 256 * 1024;
 
 /// Maximum size of a store's journal, in bytes. When it is full, all pending callers wait for an fsync of
@@ -491,8 +498,8 @@ const _: () = assert!(
 /// Maximum number of fields, members or elements per value. Records have 32-bit indexes.
 pub const COLLECTION_ENTRIES_MAX: usize = u32::MAX as usize - 1;
 
-/// Maximum number of repeated members in a RANDMEMBER reply. No client needs more, and a node can hold this
-/// many.
+/// Maximum number of members in a RANDMEMBER reply that allows duplicates. The limit is high enough for any
+/// client and low enough for the reply to fit in memory.
 pub const RANDOM_MEMBERS_MAX: usize = 16 * 1024 * 1024;
 
 /// Maximum number of fields in a packed hash: Redis's `hash-max-listpack-entries`.

@@ -1,7 +1,7 @@
 //! Markers for messages that the desktop app translates later.
 //!
-//! `cargo xtask po` extracts strings by these names, along with every `#[error("…")]` that has no
-//! placeholder.
+//! `cargo xtask po` extracts the strings passed to these functions, along with every `#[error("…")]` that has
+//! no placeholder.
 
 /// Marks a message for translation and returns it unchanged.
 pub const fn msgid(text: &'static str) -> &'static str {

@@ -1,7 +1,7 @@
 //! Names of a document's keys and channels in the cluster.
 //!
-//! They all share the hash tag `{ID}`, so a document lives in one slot, migrates as a unit, and fits in one
-//! transaction.
+//! All of the names share the hash tag `{ID}`, so a document is stored in one slot, migrates as a unit, and
+//! can be updated in a single transaction.
 
 use std::fmt;
 use std::str::FromStr;
@@ -63,12 +63,14 @@ impl DocumentId {
         format!("doc:{{{self}}}")
     }
 
-    /// Key of the readable snapshot, a string: plain text, or CSV for a spreadsheet.
+    /// Key of the readable snapshot. The value is a string that contains plain text, or CSV for a
+    /// spreadsheet.
     pub fn snapshot_key(&self) -> String {
         format!("doc:{{{self}}}")
     }
 
-    /// Key of the state, a string: the last log id it covers, and one Yjs v1 update.
+    /// Key of the document state. The value is a string that contains the id of the last included log entry
+    /// and a single Yjs v1 update.
     pub fn state_key(&self) -> String {
         format!("doc:{{{self}}}:state")
     }
@@ -79,39 +81,41 @@ impl DocumentId {
         format!("doc:{{{self}}}:log")
     }
 
-    /// Key of the metadata, a hash: `kind`, `title`, `created`, `modified`, `schema`.
+    /// Key of the metadata hash, which has the fields `kind`, `title`, `created`, `modified` and `schema`.
     pub fn meta_key(&self) -> String {
         format!("doc:{{{self}}}:meta")
     }
 
-    /// Key of a copy of the readable snapshot, a string. Exists while a text document's snapshot is newer
-    /// than its state.
+    /// Key that stores a copy of the readable snapshot as a string. It exists while a text document's
+    /// snapshot is newer than its state.
     pub fn copy_key(&self) -> String {
         format!("doc:{{{self}}}:copy")
     }
 
-    /// Key of the diffs between a text document's recent snapshots, newest first. A list with a TTL.
+    /// Key that stores the diffs between a text document's recent snapshots, newest first. The value is a
+    /// list with a TTL.
     pub fn changes_key(&self) -> String {
         format!("doc:{{{self}}}:changes")
     }
 
-    /// Key for text written to [`DocumentId::snapshot_key`] that the service could not apply. A string with a
-    /// TTL.
+    /// Key that stores text that was written to [`DocumentId::snapshot_key`] but could not be applied by the
+    /// service. The value is a string with a TTL.
     pub fn rejected_key(&self) -> String {
         format!("doc:{{{self}}}:refused")
     }
 
-    /// Key of the hash of history parts not yet in the object store.
+    /// Key of the hash that buffers history data until it is uploaded to the object store.
     pub fn history_key(&self) -> String {
         format!("doc:{{{self}}}:history")
     }
 
-    /// Key of the text that API clients last read, with the preceding changes. A string with a TTL.
+    /// Key that stores the text most recently read by API clients, along with the changes that led up to it.
+    /// The value is a string with a TTL.
     pub fn seen_key(&self) -> String {
         format!("doc:{{{self}}}:seen")
     }
 
-    /// Key of the lease held by the service that saves the document. A string with a TTL.
+    /// Key of the lease held by the service that saves the document. The value is a string with a TTL.
     pub fn lease_key(&self) -> String {
         format!("doc:{{{self}}}:lease")
     }
@@ -129,7 +133,8 @@ impl DocumentId {
         format!("/d/{}", if is_resolved { path_segment(&self.0) } else { segments.join("/") })
     }
 
-    /// Keys of the hash of responses to `Idempotency-Key` requests, and of the list that orders them.
+    /// Returns two keys: a hash that stores the responses to `Idempotency-Key` requests, and a list that
+    /// records their order.
     pub fn receipt_keys(&self) -> [String; 2] {
         ["receipts", "receipts:order"].map(|name| format!("{}:{name}", self.snapshot_key()))
     }
@@ -176,7 +181,7 @@ impl fmt::Debug for DocumentId {
     }
 }
 
-/// Percent-encodes a URL path segment, leaving only RFC 3986 unreserved characters.
+/// Percent-encodes a URL path segment. Only RFC 3986 unreserved characters are left unescaped.
 pub fn path_segment(text: &str) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
     utf8_percent_encode(text, RESERVED).to_string()
@@ -200,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_ids_that_would_change_the_slot() {
+    fn rejects_document_ids_that_would_change_the_hash_slot() {
         for (bad, why) in [
             ("", InvalidDocumentId::Empty),
             ("a{b", InvalidDocumentId::Character('{')),

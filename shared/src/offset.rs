@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Number of bytes of writes before this position (Redis Cluster specification, replication offset).
+/// A position in the write stream, in bytes from the start (Redis Cluster specification, replication offset).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Offset(pub u64);
 

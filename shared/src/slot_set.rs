@@ -1,4 +1,4 @@
-//! A slot bitmap, used in gossip for a node's slots.
+//! A slot bitmap, used in gossip messages to advertise a node's slots.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn iterates_in_order_and_subtracts_sets() {
+    fn supports_ordered_iteration_and_set_difference() {
         let numbers = [0, 1, 63, 64, 65, 127, 9_000, 16_383];
         let all = set(&numbers);
         assert_eq!(all.iter().map(Slot::number).collect::<Vec<_>>(), numbers);
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn insert_and_remove_report_changes() {
+    fn insert_and_remove_return_whether_the_set_changed() {
         let mut set = SlotSet::new();
         let slot = Slot::new(70).unwrap();
         assert!(set.insert(slot) && !set.insert(slot) && set.contains(slot));

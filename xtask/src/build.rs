@@ -1,5 +1,4 @@
-//! Development builds. `run` and `test` resolve dependencies identically, so each reuses what the other
-//! has compiled.
+//! Development builds. `run` and `test` resolve dependencies identically, so they can share build artifacts.
 
 use std::process::Command;
 

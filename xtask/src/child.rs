@@ -16,9 +16,9 @@ const STOP_DEADLINE: Duration = Duration::from_secs(10);
 /// Minimum expected process lifetime. An earlier exit indicates a problem.
 const LIVES_AT_LEAST: Duration = Duration::from_secs(5);
 
-/// A cargo command without the package variables inherited from `cargo xtask`. ring's build script depends on
-/// them, so everything that uses ring would otherwise be rebuilt on each switch between `cargo xtask` and
-/// cargo.
+/// Creates a cargo command without the package environment variables inherited from `cargo xtask`. The build
+/// script of the ring crate depends on these variables, so switching between `cargo xtask` and cargo would
+/// otherwise rebuild everything that uses ring.
 pub(crate) fn cargo_command() -> Command {
     let mut cargo = Command::new("cargo");
     for (name, _) in std::env::vars_os() {

@@ -18,7 +18,7 @@ pub(crate) fn test() -> TaskResult {
     run_to_completion(nextest)
 }
 
-/// Installs everything that does not come from npm.
+/// Installs all the required software except for the npm packages.
 pub(crate) fn install() -> TaskResult {
     if !setup::on_path("prometheus-redis-exporter") {
         setup::install(&["prometheus-redis-exporter"])?;

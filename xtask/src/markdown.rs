@@ -12,7 +12,8 @@ pub(crate) struct LocalLink {
     pub(crate) anchor: String,
 }
 
-/// Returns a page's local links, ignoring those in code. `page` is its path in the repository.
+/// Returns the local links in a Markdown file, ignoring links inside code. `page` is the file's path in the
+/// repository.
 pub(crate) fn links(page: &str, text: &str) -> Vec<LocalLink> {
     let mut links = Vec::new();
     let mut in_code = false;
@@ -51,7 +52,7 @@ pub(crate) fn anchors(text: &str) -> BTreeSet<String> {
     anchors
 }
 
-/// The numbered lines outside fenced code blocks.
+/// Returns the lines outside fenced code blocks, along with their line numbers.
 fn prose_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut in_block = false;
     (1..).zip(text.lines()).filter(move |(_, line)| {

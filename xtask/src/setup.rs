@@ -17,7 +17,7 @@ pub(crate) enum Purpose {
     Test,
 }
 
-/// Packages to build the workspace.
+/// Packages required to build the workspace.
 const BUILD_PACKAGES: &[&str] = &[
     "build-essential",
     "gettext",
@@ -27,12 +27,12 @@ const BUILD_PACKAGES: &[&str] = &[
     "pkg-config",
 ];
 
-/// Packages to run the desktop app with charts, and to try the cluster with redis-cli.
+/// Packages required to run the desktop app with chart support, and to connect to the cluster with redis-cli.
 const RUN_PACKAGES: &[&str] =
     &["adwaita-icon-theme", "fonts-dejavu-core", "librsvg2-common", "redis-tools", "webp-pixbuf-loader"];
 
-/// Test packages: a display, accessibility, network partitioning, and third-party software for
-/// interoperability tests.
+/// Packages required by the tests. They provide a display server, accessibility support, tools for
+/// partitioning the network, and third-party software for interoperability tests.
 const TEST_PACKAGES: &[&str] = &[
     "at-spi2-core",
     "chromium-headless-shell",

@@ -18,7 +18,7 @@ const AT_ONCE: usize = 2;
 const SEEDS: u64 = 100;
 /// Number of seeds in a deep run (`cargo xtask test --all`).
 const DEEP_SEEDS: u64 = 1_000;
-/// Number of seeds within which an injected bug must be found.
+/// Maximum number of seeds to try when searching for an injected bug.
 const PLANT_SEEDS: u64 = 200;
 /// Number of seeds that `cargo xtask test` runs twice to compare traces.
 const META_SEEDS: &str = "2";

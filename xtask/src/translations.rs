@@ -17,7 +17,7 @@ use crate::tidy::source_files;
 /// The catalog directory. Its `LINGUAS` file lists the languages.
 const PO: &str = "po";
 
-/// Code whose messages the desktop app displays.
+/// Source paths that contain messages displayed by the desktop app.
 const CODE: [&str; 7] = [
     "desktop-client/src",
     "shared/calc/src",
@@ -42,13 +42,14 @@ const MARKS: [(&str, bool); 7] = [
     ("msgid_plural(", true),
 ];
 
-/// Errors are looked up by their formatted text, so only those without placeholders are translatable.
+/// The attribute that marks an error message. Errors are looked up by their formatted text, so only messages
+/// without placeholders can be translated.
 const ERROR: &str = "#[error(";
 
-/// Each line starts with a color name.
+/// The color palette file. Each line starts with a color name.
 const PALETTE: &str = "shared/sheet/src/style/palette.tsv";
 
-/// The second column has the labels of toolbar buttons and menu items.
+/// The table of UI controls. Its second column contains the labels for toolbar buttons and menu items.
 const CONTROLS: &str = "shared/ui/controls.tsv";
 
 const SHORTCUTS: &str = "desktop-client/src/ui/shortcuts.ui";

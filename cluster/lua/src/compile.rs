@@ -12,7 +12,8 @@ use crate::values::{LuaTable, Result, State, Val, fail};
 /// Maximum source size in bytes.
 const SOURCE_BYTES_MAX: usize = 4 << 20;
 
-/// Maximum expression depth, counting operators, calls and indexing. The compiler recurses once for each.
+/// Maximum expression depth, counting operators, calls and indexing. Each of these adds a level of recursion
+/// in the compiler.
 const DEPTH_MAX: usize = 500;
 
 /// Maximum number of strings concatenated by one instruction. Memory is checked only between instructions.

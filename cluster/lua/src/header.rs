@@ -40,7 +40,7 @@ impl ScriptFlags {
 ///
 /// # Errors
 ///
-/// The header is malformed, or specifies another language or an unknown flag.
+/// Fails if the header is malformed, or specifies a language other than Lua or an unknown flag.
 pub fn script_flags(source: &[u8]) -> Result<Option<ScriptFlags>, String> {
     if !source.starts_with(b"#!") {
         return Ok(None);
@@ -66,7 +66,7 @@ pub fn script_flags(source: &[u8]) -> Result<Option<ScriptFlags>, String> {
 ///
 /// # Errors
 ///
-/// The header is missing, malformed, or specifies another language.
+/// Fails if the header is missing, is malformed, or specifies a language other than Lua.
 pub fn library_name(source: &[u8]) -> Result<String, String> {
     let rest = source.strip_prefix(b"#!").ok_or("Missing library metadata")?;
     let line = first_line(rest).ok_or("Invalid library metadata")?;

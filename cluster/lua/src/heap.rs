@@ -33,7 +33,7 @@ pub(crate) fn tick(state: &mut State) -> Result<u32> {
     reserve(state, 0).map(|()| 0)
 }
 
-/// Ensures there is room for `bytes` more bytes. All live values must be on the stack.
+/// Ensures that the heap has room for an allocation of size `bytes`. All live values must be on the stack.
 #[inline]
 pub(crate) fn reserve(state: &mut State, bytes: usize) -> Result<()> {
     if state.gc.total_alloc().saturating_add(bytes) >= scope::with(|scope| scope.run.collect_at) {
@@ -42,7 +42,7 @@ pub(crate) fn reserve(state: &mut State, bytes: usize) -> Result<()> {
     check_capacity(state, bytes)
 }
 
-/// Fails if there is no room for `bytes` more bytes. Does not collect garbage.
+/// Fails if the heap has no room for an allocation of size `bytes`. Does not collect garbage.
 #[inline]
 pub(crate) fn check_capacity(state: &State, bytes: usize) -> Result<()> {
     if state.gc.total_alloc().saturating_add(bytes) > HEAP_BYTES_MAX { Err(LuaError::Memory) } else { Ok(()) }

@@ -23,9 +23,9 @@ pub struct ScriptCall<'c, Words> {
     pub function: Function,
     /// The script's SHA-1 or the function's name, for error messages.
     pub name: &'c str,
-    /// The keys.
+    /// The key arguments.
     pub keys: Words,
-    /// The other arguments.
+    /// The non-key arguments.
     pub arguments: Words,
     /// The client's protocol.
     pub protocol: Protocol,
@@ -36,7 +36,7 @@ pub struct ScriptCall<'c, Words> {
 pub struct ScriptError {
     /// The error reply, starting with its code.
     pub text: String,
-    /// True if the error came from a command, so the host has already seen it.
+    /// True if the error came from a command, in which case it originated in the host.
     pub is_of_command: bool,
 }
 
@@ -49,11 +49,11 @@ pub struct Interpreter {
 }
 
 impl Interpreter {
-    /// Creates an interpreter. `seed` is for `math.random`.
+    /// Creates an interpreter, using `seed` to initialize `math.random`.
     ///
     /// # Errors
     ///
-    /// The libraries cannot be set up.
+    /// Fails if the Lua libraries cannot be initialized.
     pub fn new(seed: u64) -> Result<Interpreter, String> {
         let mut state = State::new();
         (state.gc.gc_state.gc_threshold, state.gc.gc_state.alloc_limit) = (usize::MAX, heap::HEAP_BYTES_MAX);
@@ -94,7 +94,7 @@ impl Interpreter {
     ///
     /// # Errors
     ///
-    /// The script has a syntax error, or is too long or too deeply nested.
+    /// Fails if the script has a syntax error, is too long, or is too deeply nested.
     pub fn compile(&mut self, source: &[u8], host: &mut dyn ScriptHost) -> Result<Function, String> {
         let compiled = self.run_protected(host, |state, globals| {
             let value = compile(state, header::body(source), "@user_script", globals.proxy)?;
@@ -108,7 +108,7 @@ impl Interpreter {
     ///
     /// # Errors
     ///
-    /// The source does not compile, fails, or registers nothing.
+    /// Fails if the source does not compile, raises an error, or registers no functions.
     pub fn load(
         &mut self,
         source: &[u8],
@@ -137,7 +137,8 @@ impl Interpreter {
     ///
     /// # Errors
     ///
-    /// The script fails, is aborted by the host, or returns an error. Nothing is appended in that case.
+    /// Fails if the script raises or returns an error, or is aborted by the host. In that case, `out` is left
+    /// unchanged.
     pub fn run<'w, Words: ExactSizeIterator<Item = &'w [u8]>>(
         &mut self,
         call: ScriptCall<'_, Words>,

@@ -5,7 +5,7 @@ use shared::resp::{Protocol, write};
 use crate::values::{LuaTable, Result, State, Val, Values, fail, number};
 use crate::{heap, scope};
 
-/// Maximum depth of a script reply. Tables can be cyclic.
+/// Maximum nesting depth of a script reply. The limit is needed because tables can contain cycles.
 const DEPTH_MAX: usize = 200;
 
 /// Field marking an error that the server has already counted.
@@ -82,7 +82,7 @@ pub(crate) struct ReplyWriter<'w> {
     pub(crate) start: usize,
     /// The client's protocol.
     pub(crate) protocol: Protocol,
-    /// True if the script selected RESP3. Only then are booleans preserved.
+    /// True if the script selected RESP3, in which case booleans are preserved.
     pub(crate) has_booleans: bool,
 }
 

@@ -40,7 +40,7 @@ pub(crate) fn writable_table(state: &State) -> Result<LuaTable> {
     if proxy_target(state, state.argument(1)).is_some() { read_only_error() } else { state.table_argument(1) }
 }
 
-/// Makes reading an undefined name from the table an error.
+/// Makes the table raise an error when an undefined name is read.
 pub(crate) fn make_strict(state: &mut State, table: LuaTable) -> Result<()> {
     let missing = |state: &mut State| {
         let name = state.text(state.argument(2)).unwrap_or_default();

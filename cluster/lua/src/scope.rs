@@ -1,4 +1,5 @@
-//! The running script's host and state. rilua functions cannot capture variables, so they look both up here.
+//! The running script's host and state. They are stored here because rilua functions cannot capture
+//! variables.
 
 use std::ops::Range;
 
@@ -77,7 +78,7 @@ pub(crate) struct JsonSettings {
     pub(crate) decode_depth: usize,
     /// Whether NaN and infinities are rejected (`off`), written as is (`on`), or written as `null`.
     pub(crate) invalid_numbers: &'static str,
-    /// As in CJSON, this setting does not affect results. This implementation never retains a buffer.
+    /// Has no effect on the output, as in CJSON. This implementation never retains a buffer.
     pub(crate) keep_buffer: &'static str,
 }
 
@@ -98,7 +99,7 @@ pub(crate) struct ScriptState {
     pub(crate) stack_start: usize,
     /// Number of calls to [`visit`].
     pub(crate) visits: u32,
-    /// True if the heap has ever been large. Its arenas never shrink.
+    /// True if the heap has grown large at any point. This matters because its arenas never shrink.
     pub(crate) was_large: bool,
 }
 
@@ -154,7 +155,7 @@ fn check_stack(start: usize) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the script has stack space left and that the host lets it continue.
+/// Checks that the script has stack space left and has not been aborted by the host.
 pub(crate) fn check(state: &mut State) -> Result<()> {
     let (agrees, start) = with(|scope| (scope.host.check(), scope.run.stack_start));
     let Err(reason) = agrees else { return check_stack(start) };

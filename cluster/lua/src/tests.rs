@@ -65,7 +65,7 @@ fn host_can_abort_script_at_any_point() {
 }
 
 #[test]
-fn memory_limit_excludes_garbage() {
+fn garbage_does_not_count_toward_memory_limit() {
     let megabytes = |count| format!("local s = string.rep('x', {count} * 2^20) ");
     for source in [
         "return #string.rep('x', 300 * 2^20)".to_owned(),

@@ -202,7 +202,7 @@ impl Values for State {
     }
 }
 
-/// Returns a count or an index as a value.
+/// Converts a count or an index to a Lua value.
 pub(crate) fn number(count: usize) -> Val {
     Val::Num(count as f64)
 }

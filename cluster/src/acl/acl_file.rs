@@ -26,8 +26,8 @@ pub fn words(line: &[u8]) -> impl Iterator<Item = &[u8]> {
 ///
 /// # Errors
 ///
-/// The name is missing, a rule is invalid, or the user already exists. The error message gives the cause and
-/// never contains a password.
+/// Fails if the name is missing, a rule is invalid, or the user already exists. The error message explains
+/// the cause and never contains a password.
 pub fn add(table: &mut UserTable, words: &[&[u8]], grammar: RuleContext<'_>) -> Result<(), String> {
     let [name, rules @ ..] = words else { return Err("the user has no name".into()) };
     let shown = String::from_utf8_lossy(name);
@@ -48,7 +48,7 @@ pub fn add(table: &mut UserTable, words: &[&[u8]], grammar: RuleContext<'_>) -> 
 ///
 /// # Errors
 ///
-/// The file cannot be read, or a line is invalid. The error message identifies the file or line.
+/// Fails if the file cannot be read or a line is invalid. The error message identifies the file or line.
 pub fn read(path: &Path, grammar: RuleContext<'_>) -> Result<UserTable, String> {
     let file = path.display();
     let text =
@@ -69,7 +69,7 @@ pub fn read(path: &Path, grammar: RuleContext<'_>) -> Result<UserTable, String> 
 ///
 /// # Errors
 ///
-/// Any I/O error.
+/// Fails if an I/O error occurs.
 pub fn write(path: &Path, table: &UserTable) -> std::io::Result<()> {
     let text: Vec<u8> = table.values().flat_map(|user| user.line().into_iter().chain([b'\n'])).collect();
     let new = path.with_extension(format!("new-{:016x}", rustidocs_runtime::rng::random_u64()));

@@ -47,7 +47,7 @@ pub enum RuleError {
     /// The selector starting at this token is never closed.
     #[error("Unmatched parenthesis in acl selector starting at '{0}'.")]
     Parenthesis(String),
-    /// The rules exceed this many bytes.
+    /// The rules exceed the given size limit, in bytes.
     #[error("A user's rules must be at most {0} bytes")]
     TooLong(usize),
 }

@@ -29,7 +29,7 @@ pub enum DenialReason {
 }
 
 impl DenialReason {
-    /// Returns the `reason` in `ACL LOG`.
+    /// Returns the value of the `reason` field in `ACL LOG`.
     pub fn name(self) -> &'static str {
         match self {
             DenialReason::Auth => "auth",
@@ -57,9 +57,9 @@ pub struct DeniedAttempt {
 /// A group of identical denials in quick succession.
 #[derive(Debug, Clone)]
 pub struct AclLogEntry {
-    /// Unique and ascending.
+    /// A unique, increasing entry ID.
     pub id: u64,
-    /// The denial.
+    /// The attempt that was denied.
     pub refusal: DeniedAttempt,
     /// Number of denials.
     pub count: u64,
@@ -83,7 +83,7 @@ struct Inner {
 }
 
 impl AclLog {
-    /// Records a denial, dropping the oldest entries beyond `len_max`.
+    /// Records a denial. If the log then has more than `len_max` entries, the oldest are dropped.
     pub fn add(&self, mut refusal: DeniedAttempt, client: String, now_ms: u64, len_max: usize) {
         refusal.object = refusal.object[..refusal.object.len().min(NAME_BYTES_MAX)].to_vec();
         refusal.user = refusal.user[..refusal.user.len().min(NAME_BYTES_MAX)].to_vec();

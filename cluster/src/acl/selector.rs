@@ -30,17 +30,17 @@ impl Access {
 /// Commands, keys, channels and databases that may be used together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selector {
-    /// True if `command_rules` come after `+@all`, false after `-@all`.
+    /// True if `command_rules` are applied on top of `+@all`, or false if they are applied on top of `-@all`.
     from_all: bool,
-    /// Command rules, lowercased and in order. True means `+`.
+    /// Command rules in order, converted to lowercase. The flag is true for allow (`+`) rules.
     command_rules: Vec<(bool, Vec<u8>)>,
     /// Whether the rules allow each command in the catalog.
     commands: Vec<bool>,
-    /// Commands that are allowed only with this first argument.
+    /// Commands that are allowed only with a specific first argument.
     first_arguments: Vec<(usize, Vec<u8>)>,
     keys: Vec<(Vec<u8>, Access)>,
     channels: Vec<Vec<u8>>,
-    /// Sorted database numbers. `None` means all.
+    /// The allowed database numbers, sorted, or `None` if all databases are allowed.
     databases: Option<Vec<i64>>,
 }
 
@@ -228,7 +228,7 @@ impl Selector {
         self.channels.iter().map(|pattern| [b"&", &pattern[..]].concat()).collect()
     }
 
-    /// Returns the database rule, unless all are allowed.
+    /// Returns the database rule, or `None` if all databases are allowed.
     pub fn database_rule(&self) -> Option<Vec<u8>> {
         let numbers: Vec<_> = self.databases.as_ref()?.iter().map(i64::to_string).collect();
         Some(if numbers.is_empty() {

@@ -57,7 +57,7 @@ impl AclUser {
     ///
     /// # Errors
     ///
-    /// The name or a rule is invalid, or the rules are too long.
+    /// Fails if the name or a rule is invalid, or if the rules are too long.
     pub fn with_rules(mut self, words: &[&[u8]], grammar: RuleContext<'_>) -> Result<AclUser, RuleError> {
         if self.name.is_empty() || !is_word(&self.name) {
             return Err(RuleError::Name);
@@ -130,7 +130,8 @@ impl AclUser {
         Ok(())
     }
 
-    /// Returns the user with its passwords replaced by `requirepass`. Empty means `nopass`.
+    /// Returns the user with its passwords replaced by `requirepass`. An empty password is treated as
+    /// `nopass`.
     pub fn with_requirepass(&self, password: &str) -> AclUser {
         AclUser { passwords: (!password.is_empty()).then(|| vec![hash(password.as_bytes())]), ..self.clone() }
     }

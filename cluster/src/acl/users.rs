@@ -35,7 +35,7 @@ struct State {
     /// Configured users. Always includes the default user.
     configured: UserTable,
     requirepass: String,
-    /// All users at `version`.
+    /// A snapshot of all users as of `version`.
     table: Arc<UserTable>,
     version: u64,
     /// Parsed users, cached by their stored line so that only changed lines are reparsed.
@@ -47,7 +47,8 @@ impl Users {
     ///
     /// # Errors
     ///
-    /// The file cannot be read, a user is invalid, or both a file and directives are given.
+    /// Fails if the file cannot be read, a user is invalid, or both `aclfile` and `user` directives are
+    /// specified.
     pub fn new(catalog: &'static Catalog, settings: &RawSettings, config: &Config) -> Result<Users, String> {
         let state = State { requirepass: config.requirepass.clone(), ..State::default() };
         let users = Users {
@@ -200,7 +201,7 @@ impl Users {
     }
 }
 
-/// Returns true if the stored changes mention this user.
+/// Returns true if the stored changes include an entry for this user.
 pub fn is_stored(stored: &[u8], name: &[u8]) -> bool {
     lines(stored).any(|line| parse_username(line) == Some(name))
 }

@@ -36,7 +36,8 @@ use crate::topology::{Address, MonotonicTime, RunId, Topology};
 /// Delay before retrying a failed `nodes.conf` write, in milliseconds.
 const SAVE_RETRY_MS: u64 = 1_000;
 
-/// Maximum delay before journaled changes reach `nodes.conf`, in milliseconds. Operators read this file.
+/// Maximum delay before journaled changes are written to `nodes.conf`, in milliseconds. The file is kept up
+/// to date because operators read it.
 const CHECKPOINT_MS: u64 = 1_000;
 
 /// Shorter tick interval used while waiting for the log state to change, in milliseconds.
@@ -67,7 +68,7 @@ pub enum StartError {
     /// `nodes.conf` cannot be written.
     #[error("cannot write {path}: {why}")]
     Save {
-        /// The file.
+        /// The path to the file.
         path: PathBuf,
         /// The OS error.
         why: String,
@@ -126,9 +127,10 @@ struct EngineState {
     nodes_conf: NodesConf,
     /// When to rewrite `nodes.conf`, if its journal has changes.
     next_checkpoint: MonotonicTime,
-    /// Set while `nodes.conf` cannot be written. The node stops sending and serving.
+    /// Set while `nodes.conf` cannot be written. During that time, the node does not send packets or serve
+    /// clients.
     unsaved: Option<SaveFailure>,
-    /// When to next remove entries with no subscribers from the pub/sub interest set.
+    /// Time of the next sweep, which removes entries without subscribers from the pub/sub interest set.
     next_sweep: MonotonicTime,
     /// Deduplicated effects, queued until the node is attached. Peer messages can arrive while a large log is
     /// still being opened.
@@ -144,7 +146,7 @@ impl Bus {
     /// Reads the node's view of its cluster, or creates one, and writes `nodes.conf`.
     ///
     /// # Errors
-    /// `nodes.conf` is corrupt, in use by another process, or not writable.
+    /// Fails if `nodes.conf` is corrupt, in use by another process, or not writable.
     pub fn start(
         config: &Config,
         ports: Ports,
@@ -313,8 +315,8 @@ impl Bus {
     /// Runs an engine command and applies its effects. All changes are on disk when this returns.
     ///
     /// # Errors
-    /// `nodes.conf` could not be written. The command remains in effect, but is not announced to other nodes
-    /// until it is saved.
+    /// Fails if `nodes.conf` cannot be written. The change remains in effect, but is not announced to other
+    /// nodes until it is saved.
     pub fn execute<T>(
         &self,
         order: impl FnOnce(&mut Engine, MonotonicTime, &mut Rng) -> T,
@@ -337,7 +339,7 @@ impl Bus {
     /// Rewrites `nodes.conf` in full, for `CLUSTER SAVECONFIG` and at shutdown.
     ///
     /// # Errors
-    /// The file could not be written.
+    /// Fails if the file cannot be written.
     pub fn save_config(&self) -> Result<(), String> {
         let state = &mut *self.state.lock();
         self.try_save(state, NodesConf::checkpoint);
@@ -363,7 +365,7 @@ impl Bus {
     /// Sends a published message to every node that may have subscribers for it.
     ///
     /// # Errors
-    /// The message is too large for a packet.
+    /// Fails if the message is too large to fit in a packet.
     pub fn publish(&self, channel: &[u8], payload: &[u8]) -> Result<(), MessageTooLong> {
         self.messages.publish(self.my_id(), channel, payload, &self.counters)
     }
@@ -486,7 +488,7 @@ impl Bus {
         self.update_message_links(&state.engine);
     }
 
-    /// Updates the message links: opens them to reachable nodes, and accepts them only from members.
+    /// Opens message links to reachable nodes and restricts incoming message links to cluster members.
     fn update_message_links(&self, engine: &Engine) {
         let Some((host, bus)) = self.host().zip(self.me.upgrade()) else { return };
         let topology = engine.topology();

@@ -18,7 +18,8 @@ use super::packet::{self, PacketError, PacketKind};
 pub(super) const READ_BYTES: usize = 64 * 1024;
 /// Small packets are coalesced up to this many bytes, so that they can be sent in a single system call.
 const WRITE_BYTES: usize = 64 * 1024;
-/// Idle time before a link is closed, in node timeouts. Peers ping twice per timeout.
+/// Idle time before a link is closed, as a multiple of the node timeout. Peers send two pings per timeout
+/// period.
 pub(super) const IDLE_TIMEOUTS: u32 = 8;
 /// Minimum peer write timeout in milliseconds.
 const WRITE_TIMEOUT_MS_MIN: u64 = 1_000;

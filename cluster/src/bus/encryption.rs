@@ -17,8 +17,8 @@ use tokio::sync::Semaphore;
 
 use crate::tls::Tls;
 
-/// Link certificates and limits on concurrent TLS handshakes. Excess handshakes wait, because they are
-/// CPU-intensive and must not stall gossip.
+/// The certificates for node-to-node links, and the limits on concurrent TLS handshakes. Handshakes over the
+/// limit are queued, because they are CPU-intensive and must not stall gossip.
 pub(super) struct Encryption {
     tls: Arc<Tls>,
     /// True if plaintext links are rejected (`tls-cluster`).
@@ -73,8 +73,8 @@ impl Encryption {
         }
     }
 
-    /// Accepts an incoming connection. The peer has `silent_max` to start sending and `handshake_max` to
-    /// finish the handshake.
+    /// Accepts an incoming connection. The peer must start sending within `silent_max` and finish the
+    /// handshake within `handshake_max`.
     pub(super) async fn accept(
         &self,
         stream: TcpStream,

@@ -19,7 +19,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Timeout for resolving a name and connecting.
 const PROBE_MAX: Duration = Duration::from_secs(3);
 
-/// Continuously probes members that have no link.
+/// Continuously probes the cluster members that this node is not connected to.
 pub(super) async fn run(bus: Arc<Bus>) {
     // The topology drops an address and its ports when a different node responds there.
     let mut last_known: BTreeMap<NodeId, Address> = BTreeMap::new();
@@ -40,8 +40,8 @@ pub(super) async fn run(bus: Arc<Bus>) {
     }
 }
 
-/// Reports the resolved address to the engine if a bus is listening there. The name may be meant only for
-/// clients.
+/// Resolves a hostname and reports the address to the engine if a cluster bus is listening on it. The check
+/// is needed because the hostname may be intended only for clients.
 async fn probe_hostname(bus: &Bus, id: NodeId, hostname: &Hostname, old: Address) -> Option<()> {
     let mut ips = net::resolve(hostname.get()?).await.ok()?;
     // On Debian, the local hostname resolves to 127.0.1.1, which would be gossiped to other machines.

@@ -21,7 +21,7 @@ pub struct GossipLink {
     pub since_unix_ms: u64,
     /// Messages waiting to be sent.
     pub queue: SendQueue,
-    /// True if open. An outgoing link must connect first.
+    /// True if the link is open. An outgoing link is not open until it has connected.
     open: AtomicBool,
     /// The peer of an incoming link, identified as the first cluster member to send a packet on it.
     peer: OnceLock<NodeId>,
@@ -38,7 +38,7 @@ impl GossipLink {
         self.open.load(Ordering::Acquire)
     }
 
-    /// Records the member that sent on this link.
+    /// Records which cluster member sent a packet on this link.
     pub fn set_peer(&self, member: NodeId) {
         // The first sender wins. A different ID would only affect CLUSTER LINKS output.
         self.peer.get_or_init(|| member);
@@ -58,7 +58,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// Adds a link requested by the engine. It is not open yet.
+    /// Adds a link requested by the engine. The link is initially unconnected.
     pub fn add_outgoing(&self, number: u64, now_unix_ms: u64) -> Arc<GossipLink> {
         self.add(LinkId::Out(number), now_unix_ms)
     }

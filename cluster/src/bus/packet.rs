@@ -36,7 +36,7 @@ const HEAD_BYTES: usize = 16;
 /// Length of a packet with an empty body.
 pub(super) const PACKET_BYTES_MIN: usize = HEAD_BYTES + NodeId::BYTES;
 
-/// The packet kind. Its value minus one indexes the counters.
+/// The packet kind. Its numeric value minus one is used as an index into the packet counters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u16)]
 pub enum PacketKind {
@@ -189,7 +189,7 @@ impl PacketFrame<'_> {
         PACKET_BYTES_MIN + self.body.len()
     }
 
-    /// Always false.
+    /// Always returns false, because a packet is never empty.
     pub fn is_empty(&self) -> bool {
         false
     }
@@ -210,7 +210,7 @@ pub enum PacketError {
     /// The sender is not the node that the link belongs to.
     #[error("packet from unexpected node {0}")]
     Sender(NodeId),
-    /// This kind is not allowed on this link type.
+    /// The packet kind is not allowed on this type of link.
     #[error("packet type {0:?} is not allowed on this link")]
     Link(PacketKind),
     /// The packet is too large for this link type, or below the minimum length.
@@ -233,7 +233,7 @@ pub enum PacketError {
 /// Consumes the next gossip packet. Returns `None` if it is incomplete.
 ///
 /// # Errors
-/// The input cannot form a valid packet. Detected after the first 16 bytes.
+/// Fails if the input is not a valid packet. An invalid header is detected after the first 16 bytes.
 pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, PacketError> {
     let Some(frame) = frame(buffer)? else { return Ok(None) };
     let (packet, length) = (decode(frame)?, frame.len());
@@ -244,12 +244,13 @@ pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, PacketError> {
 /// Decodes the next packet, which must not be a published message. Returns `None` if it is incomplete.
 ///
 /// # Errors
-/// The input cannot form a valid packet. Detected after the first 16 bytes.
+/// Fails if the input is not a valid packet. An invalid header is detected after the first 16 bytes.
 pub fn frame(bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, PacketError> {
     frame_with_limit(GOSSIP_PACKET_BYTES_MAX, bytes)
 }
 
-/// Decodes the next packet, of at most `bytes_max` bytes. Returns `None` if it is incomplete.
+/// Decodes the next packet, which must not exceed `bytes_max` bytes. Returns `None` if the packet is
+/// incomplete.
 ///
 /// # Errors
 /// Same as [`frame`].

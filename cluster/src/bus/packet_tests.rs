@@ -1,4 +1,4 @@
-//! Packet format tests: all valid packets decode, and nothing else does.
+//! Tests that valid packets are decoded and all other input is rejected.
 
 use super::*;
 use crate::topology::{CopyId, InSyncSet, RunId, Shard, ShardId, ShardTerms};
@@ -208,7 +208,7 @@ proptest! {
     }
 
     #[test]
-    fn garbage_with_valid_header_and_crc_never_panics(
+    fn decoding_garbage_with_valid_header_and_crc_never_panics(
         kind in 0_u16..20, body in prop::collection::vec(any::<u8>(), 0..3_000),
     ) {
         let mut bytes = encode(NodeId::from_bytes([1; 20]), &Message::Fail(NodeId::from_bytes([2; 20]))).to_vec();
@@ -221,7 +221,7 @@ proptest! {
     }
 
     #[test]
-    fn random_bytes_never_decode(bytes in prop::collection::vec(any::<u8>(), 16..200)) {
+    fn decoder_never_accepts_random_bytes(bytes in prop::collection::vec(any::<u8>(), 16..200)) {
         prop_assume!(bytes[..4] != MAGIC);
         prop_assert_eq!(read(&bytes), Err(PacketError::Magic));
     }

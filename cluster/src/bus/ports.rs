@@ -27,7 +27,8 @@ pub fn port(config: &Config, port: u16) -> u16 {
     if config.cluster_port == 0 { port.saturating_add(BUS_PORT_OFFSET) } else { config.cluster_port }
 }
 
-/// The address advertised to peers: the announced one if set, otherwise the real one.
+/// Returns the address advertised to peers. This is the configured announce address if set, or the actual
+/// address otherwise.
 pub(super) fn advertised_address(config: &Config, ports: Ports, known: Option<IpAddr>) -> Address {
     let (mut port, mut tls_port) = (config.cluster_announce_port, config.cluster_announce_tls_port);
     if config.tls.cluster && tls_port == 0 {

@@ -62,7 +62,7 @@ impl SendQueue {
         (inner.packets, inner.bytes) = (VecDeque::new(), 0);
     }
 
-    /// Closes the link, dropping all packets and accepting no more.
+    /// Closes the link, drops all queued packets and rejects new ones.
     pub fn close(&self) {
         self.inner.lock().closed = true;
         self.clear();
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn queue_preserves_order_and_reports_closure() {
+    async fn queue_preserves_order_and_reports_when_it_is_closed() {
         let queue = SendQueue::default();
         queue.push_gossip(packet_of_size(1));
         assert!(queue.push(packet_of_size(2)));

@@ -51,7 +51,7 @@ impl UnsyncedChanges {
     /// Waits until this revision or a later one is on disk.
     ///
     /// # Errors
-    /// `timeout` elapsed.
+    /// Fails if `timeout` elapses first.
     pub async fn wait_durable(&self, text: u64, timeout: Duration) -> Result<(), String> {
         let mut durable = self.durable.subscribe();
         // The sender lives as long as `self`.
@@ -115,8 +115,8 @@ mod tests {
         }
     }
 
-    /// Starts a node that owns all slots, and a second that is importing a slot with one key. Also returns
-    /// that slot.
+    /// Starts two nodes. The first owns all slots, and the second is importing a slot that contains one key.
+    /// Returns the nodes and the slot.
     fn start_migration() -> (NodeFixture, NodeFixture, String) {
         let (source, target) = (NodeFixture::new("source"), NodeFixture::new("target"));
         let (mut old, mut new) = (source.wire(), target.wire());
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn dependent_replies_wait_until_migration_is_durable() {
+    fn replies_for_migrating_slot_wait_until_migration_state_is_durable() {
         let (source, target, slot) = start_migration();
         source.bus().unsynced.simulate_durability(false);
         let mut sent_away = source.wire();
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn key_moves_only_after_both_nodes_persist_migration() {
+    fn key_moves_only_after_both_nodes_persist_the_migration_state() {
         let (source, target, slot) = start_migration();
         let mut wire = source.wire();
         let port = target.port();

@@ -13,8 +13,8 @@ use shared::slot_set::SlotSet;
 use super::packet::PacketError;
 use crate::topology::{Address, CopyId, Hostname, InSyncSet, Shard, ShardId, ShardTerms};
 
-/// Set in the byte before an IP if the address has a TLS port. Other addresses keep their pre-TLS encoding,
-/// so old and new nodes interoperate during a rolling upgrade.
+/// Flag set in the byte preceding the IP address if the address has a TLS port. Other addresses keep their
+/// pre-TLS encoding, so old and new nodes can interoperate during a rolling upgrade.
 const WITH_TLS_PORT: u8 = 0x80;
 
 /// Reads a packet body sequentially. Missing or invalid fields are errors.

@@ -49,17 +49,18 @@ impl<'a> Args<'a> {
         Args { buffer: self.buffer, words: &self.words[first.min(self.words.len())..], raw: &[] }
     }
 
-    /// Returns true if the argument at `index` equals `word`, ignoring case. False if out of range.
+    /// Returns true if the argument at `index` equals `word`, ignoring case. Returns false if `index` is out
+    /// of range.
     #[inline]
     pub fn is(&self, index: usize, word: &str) -> bool {
         self.get(index).is_some_and(|w| w.eq_ignore_ascii_case(word.as_bytes()))
     }
 
-    /// Parses the argument at `index` as an integer, as strictly as Redis.
+    /// Parses the argument at `index` as an integer, using the same strict rules as Redis.
     ///
     /// # Errors
     ///
-    /// [`CommandError::NotAnInteger`] if the argument is missing, or is not a 64-bit integer.
+    /// Returns [`CommandError::NotAnInteger`] if the argument is missing or is not a 64-bit integer.
     pub fn int(&self, index: usize) -> Result<i64, CommandError> {
         self.get(index).and_then(parse_int).ok_or(CommandError::NotAnInteger)
     }
@@ -68,8 +69,8 @@ impl<'a> Args<'a> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::NotAFloat`] if the argument is missing, not a number, NaN, or beyond the range of a
-    /// double.
+    /// Returns [`CommandError::NotAFloat`] if the argument is missing, non-numeric, NaN, or out of range for
+    /// a double.
     pub fn float(&self, index: usize) -> Result<f64, CommandError> {
         self.get(index).and_then(float::parse).ok_or(CommandError::NotAFloat)
     }

@@ -20,13 +20,13 @@ pub struct Clock {
     pub lfu: Option<Lfu>,
     /// True if the eviction policy is SIEVE.
     pub sieve: bool,
-    /// True if this client's accesses do not touch keys (CLIENT NO-TOUCH).
+    /// True if this client's commands do not update key access times (CLIENT NO-TOUCH).
     pub no_touch: bool,
     /// Enabled keyspace events.
     pub notify: Classes,
     /// True if expired keys are hidden rather than removed. Replicas do this, leaving removal to the primary.
     pub keeps_expired: bool,
-    /// One in this many commands is sampled for hot keys; 0 disables sampling.
+    /// The hot key sampling ratio: a value of N samples one in every N commands, and 0 disables sampling.
     pub hot_keys_ratio: u32,
     /// Minimum size at which new strings are compressed, in bytes.
     pub compress_from_bytes: usize,

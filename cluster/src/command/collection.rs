@@ -27,7 +27,7 @@ impl<'a> ScanOptions<'a> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Syntax`] for an unknown option, a missing value or a count below 1,
+    /// Returns [`CommandError::Syntax`] for an unknown option, a missing value or a count below 1, and
     /// [`CommandError::NotAnInteger`] if the count is not an integer.
     pub fn parse(
         args: Args<'a>,
@@ -67,7 +67,7 @@ impl<'a> ScanOptions<'a> {
 ///
 /// # Errors
 ///
-/// The argument is missing, or is not an unsigned 64-bit integer.
+/// Fails if the argument is missing or is not an unsigned 64-bit integer.
 pub fn cursor(args: Args<'_>, at: usize) -> Result<u64, CommandError> {
     let text = args.get(at).and_then(|text| std::str::from_utf8(text).ok());
     text.and_then(|text| text.parse().ok()).ok_or(CommandError::text("ERR invalid cursor"))
@@ -115,7 +115,7 @@ impl Sample {
     ///
     /// # Errors
     ///
-    /// The count is not an integer, or is `i64::MIN`.
+    /// Fails if the count is not an integer or equals `i64::MIN`.
     pub fn parse(args: Args<'_>, at: usize) -> Result<Sample, CommandError> {
         let count = args.int(at)?;
         if count == i64::MIN {
@@ -127,12 +127,12 @@ impl Sample {
         Ok(if count < 0 { Sample::Repeated(size) } else { Sample::Distinct(size) })
     }
 
-    /// Returns the requested number of random indices below `len`, or as many as exist.
+    /// Returns the requested number of random indices below `len`, or fewer if not enough are available.
     ///
     /// # Errors
     ///
-    /// More than [`RANDOM_MEMBERS_MAX`] members are requested with repetition allowed. Redis does not limit
-    /// the reply size, but no client could receive a reply that large.
+    /// Fails if more than [`RANDOM_MEMBERS_MAX`] members are requested with repetition allowed. Redis does
+    /// not limit the reply size, but no client could receive a reply that large.
     pub fn indices(self, len: usize) -> Result<Vec<usize>, CommandError> {
         match self {
             _ if len == 0 => Ok(vec![]),
@@ -175,7 +175,7 @@ fn distinct_below(len: usize, count: usize) -> Vec<usize> {
 ///
 /// # Errors
 ///
-/// The entry count would overflow the collection's index.
+/// Fails if the number of entries would overflow the collection's index.
 pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
     if len.saturating_add(more) > COLLECTION_ENTRIES_MAX {
         return Err(CommandError::text("ERR the value would exceed the maximum number of entries"));
@@ -188,8 +188,8 @@ pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
 ///
 /// # Errors
 ///
-/// The number of keys is not a positive integer. The error is `too_many` if there are fewer arguments than
-/// keys.
+/// Fails if the number of keys is not a positive integer. Returns the `too_many` error if there are fewer
+/// arguments than keys.
 pub fn counted_keys(args: Args<'_>, at: usize, too_many: CommandError) -> Result<Range<usize>, CommandError> {
     let count = positive(args, at, "ERR numkeys should be greater than 0")?;
     let first = at + 1;
@@ -200,7 +200,7 @@ pub fn counted_keys(args: Args<'_>, at: usize, too_many: CommandError) -> Result
 ///
 /// # Errors
 ///
-/// Fails with `text` for any other argument.
+/// Fails with the message `text` if the argument is not a positive integer.
 pub fn positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number =
         args.int(at).ok().and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
@@ -211,7 +211,7 @@ pub fn positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, 
 ///
 /// # Errors
 ///
-/// Fails with `text` for any other argument.
+/// Fails with the message `text` if the argument is not a non-negative integer.
 pub fn non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number = args.int(at).ok().and_then(|number| usize::try_from(number).ok());
     number.ok_or(CommandError::text(text))
@@ -221,7 +221,7 @@ pub fn non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usi
 ///
 /// # Errors
 ///
-/// The timeout is not a float, is negative, or is too large.
+/// Fails if the timeout is not a float, is negative, or is too large.
 pub fn timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
     let range = CommandError::text("ERR timeout is not a float or out of range");
     let seconds = args.float(at).map_err(|_| range.clone())?;

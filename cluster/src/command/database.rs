@@ -10,7 +10,7 @@ impl Database {
     ///
     /// # Errors
     ///
-    /// The argument is not an integer, or there is no such database.
+    /// Fails if the argument is not an integer or the database does not exist.
     pub fn parse(args: &Args<'_>, index: usize, count: usize) -> Result<Database, CommandError> {
         const TOO_WIDE: &str = "ERR value is out of range, value must between -2147483648 and 2147483647";
         let number = i32::try_from(args.int(index)?).map_err(|_| CommandError::text(TOO_WIDE))?;
@@ -30,7 +30,8 @@ impl Database {
         map_keys(spec, args, &|name| self.stored_key(name))
     }
 
-    /// Restores the client's key names in a request with stored keys. Returns `None` if nothing changes.
+    /// Converts a request's keys from their stored form back to the names that the client used. Returns
+    /// `None` if nothing changes.
     pub fn original_request(spec: &CommandSpec, args: &Args<'_>) -> Option<OwnedRequest> {
         map_keys(spec, args, &|stored| Database::split(stored).1.into())
     }

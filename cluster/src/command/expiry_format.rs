@@ -2,7 +2,7 @@
 
 use super::{Args, CommandError};
 
-/// Unit and origin of a time argument.
+/// The unit of a time argument, and whether the time is relative or absolute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExpiryFormat {
     /// Seconds from now (EX).
@@ -31,7 +31,7 @@ impl ExpiryFormat {
     ///
     /// # Errors
     ///
-    /// [`CommandError::InvalidExpire`] if the time overflows 64 bits.
+    /// Returns [`CommandError::InvalidExpire`] if the time overflows 64 bits.
     pub fn to_unix_ms(self, number: i64, now_ms: u64, command: &'static str) -> Result<i64, CommandError> {
         let invalid = CommandError::InvalidExpire(command);
         let millis = match self {
@@ -52,8 +52,8 @@ impl ExpiryFormat {
     ///
     /// # Errors
     ///
-    /// [`CommandError::NotAnInteger`] if it is not an integer, [`CommandError::InvalidExpire`] if it is not
-    /// positive or the time overflows.
+    /// Returns [`CommandError::NotAnInteger`] if the argument is not an integer, or
+    /// [`CommandError::InvalidExpire`] if it is not positive or the time overflows.
     pub fn parse_positive(
         self,
         args: &Args<'_>,

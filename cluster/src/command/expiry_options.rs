@@ -32,7 +32,8 @@ impl ExpiryOptions {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Syntax`] if an option is unknown, lacks its value, or conflicts with another.
+    /// Returns [`CommandError::Syntax`] if an option is unknown, is missing its value, or conflicts with
+    /// another option.
     pub fn add(
         &mut self,
         args: &Args<'_>,

@@ -26,9 +26,9 @@ pub fn parse_bound(text: &[u8]) -> Option<f64> {
 
 /// A numeric literal, classified by kind.
 pub(super) enum Literal<'t> {
-    /// `inf`, `Infinity` and the like. True if negative.
+    /// An infinity literal, such as `inf` or `Infinity`. The flag is true if it is negative.
     Infinity(bool),
-    /// Digits with an optional point and exponent. Only the prefix has been validated.
+    /// Digits with an optional decimal point and exponent. Only the prefix has been validated.
     Decimal(&'t str),
     /// A validated `0x` hexadecimal number with a binary exponent.
     Hexadecimal(String),
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_allow_empty_input_leading_spaces_and_overflow() {
+    fn range_bound_parser_accepts_empty_input_leading_spaces_and_overflow() {
         let bounds = [
             ("", 0.0),
             (" \t5", 5.0),

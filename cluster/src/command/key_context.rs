@@ -1,4 +1,4 @@
-//! A command's view of the keyspace, under the locks it holds.
+//! A command's view of the part of the keyspace that it has locked.
 
 mod databases;
 
@@ -23,9 +23,10 @@ pub const PREFETCHED_KEYS: usize = 16;
 /// Expired keys are treated as missing. A lookup removes them, and the removal is logged before the command's
 /// own writes.
 ///
-/// Every change must be reported. The methods here do so; use [`KeyContext::mark_changed`] for changes made
-/// through [`KeyContext::find_mut`]. This notifies clients watching the key and logs the command, either
-/// verbatim or, if replaying it could give a different result, as specified by [`KeyContext::log_effect`].
+/// Every change must be reported. The methods of this type do so automatically, but changes made through
+/// [`KeyContext::find_mut`] require a call to [`KeyContext::mark_changed`]. Reporting a change notifies
+/// clients watching the key and logs the command verbatim. If replaying the command could give a different
+/// result, use [`KeyContext::log_effect`] to log its effect instead.
 ///
 /// A command that returns an error must not have changed anything.
 pub struct KeyContext<'c> {
@@ -33,7 +34,7 @@ pub struct KeyContext<'c> {
     effects: &'c mut PendingEffects,
     slot: Option<Slot>,
     clock: Clock,
-    /// True if lookups count as hits and misses.
+    /// True if lookups count toward the keyspace hit and miss statistics.
     reads: bool,
     may_block: bool,
     pubsub: &'c PubSub,
@@ -141,7 +142,7 @@ impl<'c> KeyContext<'c> {
         self.partitions.partition(slot.partition()).at(slot, position)
     }
 
-    /// Returns a key's entry without touching it.
+    /// Returns a key's entry without recording an access.
     pub fn peek(&mut self, key: &[u8]) -> Option<&KeyEntry> {
         let (slot, position) = self.look_up(key, false)?;
         self.partitions.partition(slot.partition()).at(slot, position)
@@ -168,7 +169,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     #[inline]
     pub fn string(&mut self, key: &[u8]) -> Result<Option<&[u8]>, CommandError> {
         let Some((slot, position)) = self.look_up(key, true) else { return Ok(None) };
@@ -183,7 +184,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     pub fn string_len(&mut self, key: &[u8]) -> Result<Option<usize>, CommandError> {
         match self.entry(key) {
             None => Ok(None),
@@ -204,8 +205,8 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type, or any error from `new`. The value is left
-    /// unchanged.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type, and propagates any error from
+    /// `new`. In both cases, the value is left unchanged.
     pub fn replace_string<T: AsRef<[u8]>>(
         &mut self,
         key: &[u8],
@@ -260,7 +261,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     pub fn edit_string<R>(
         &mut self,
         key: &[u8],
@@ -299,11 +300,12 @@ impl<'c> KeyContext<'c> {
         Ok(result)
     }
 
-    /// Returns a key's hash for reading. On a replica, [`KeyContext::find`] would expose expired fields.
+    /// Returns the hash stored at a key, for reading. Use this instead of [`KeyContext::find`], which would
+    /// expose expired fields on a replica.
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     #[inline]
     pub fn hash(&mut self, key: &[u8]) -> Result<Option<LiveHash<'_>>, CommandError> {
         let now_ms = self.clock.now_ms;
@@ -314,7 +316,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     pub fn find<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&C>, CommandError> {
         match self.entry(key) {
             None => Ok(None),
@@ -327,7 +329,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     pub fn find_mut<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&mut C>, CommandError> {
         match self.locate(key, true) {
             Some((slot, position)) => self.borrow(slot, position, key).map(Some),
@@ -339,7 +341,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type.
+    /// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
     pub fn find_or_create<C: Collection>(&mut self, key: &[u8]) -> Result<&mut C, CommandError> {
         let slot = self.slot_of(key);
         let position = match self.locate_in(slot, key, true) {
@@ -470,8 +472,8 @@ impl<'c> KeyContext<'c> {
         }
     }
 
-    /// Returns true if the command can block its client. Inside MULTI it cannot, and replies immediately as
-    /// if it had timed out.
+    /// Returns true if the command can block its client. Inside MULTI, a blocking command replies
+    /// immediately, as if it had timed out.
     pub fn may_block(&self) -> bool {
         self.may_block
     }
@@ -481,7 +483,7 @@ impl<'c> KeyContext<'c> {
     ///
     /// # Errors
     ///
-    /// The error in `found`, unless the key is skipped.
+    /// Returns the error in `found`, unless the key is skipped.
     pub fn skip_wrong_type_if_unblocked<T>(
         &self,
         found: Result<Option<T>, CommandError>,

@@ -6,8 +6,8 @@
 //! - [`args`], [`reply`], [`error`]: handler input and output.
 //! - [`key_context`]: a handler's view of the keyspace while its slot is locked; `pending_effects`: side
 //!   effects deferred until the command finishes.
-//! - [`clock`]: a command's view of time; [`expiry_format`]: TTL arguments; [`float`]: float parsing.
-//!   [`long_double`]: sums of them.
+//! - [`clock`]: a command's view of time; [`expiry_format`]: TTL arguments; [`float`]: float parsing;
+//!   [`long_double`]: float addition.
 //! - `database`: requests in numbered databases.
 //! - [`expiry_options`]: expiry options for writes; `expired_fields`: removal of expired hash fields.
 //! - [`notify`]: keyspace notifications. `collection`: helpers for collection commands.

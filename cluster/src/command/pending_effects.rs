@@ -15,7 +15,7 @@ use super::notify::{KeyspaceEvents, TouchedKeys};
 use crate::keyspace::blocked::BlockedClient;
 use crate::keyspace::slot_table::{EntryPosition, SlotTable};
 
-/// Keys with their slots, in one buffer.
+/// A list of keys and their slots, stored in a single buffer.
 #[derive(Default)]
 pub(crate) struct Keys {
     bytes: Vec<u8>,
@@ -62,18 +62,18 @@ pub struct PendingEffects {
     pub(crate) borrowed: Keys,
     /// Position of each borrowed value.
     pub(crate) positions: Vec<EntryPosition>,
-    /// Keys changed by the current command. Only recorded with `several_slots`.
+    /// Keys changed by the current command. Only recorded if `several_slots` is set.
     pub(crate) changed: Keys,
     /// Keys now ready for blocked clients.
     pub(crate) ready: Keys,
-    /// Number of changes by the current command.
+    /// Number of changes made by the current command.
     pub(crate) changes: usize,
     /// True if the current command supplied its own log record instead of being logged verbatim.
     pub(crate) explicit: bool,
     /// True if the command or transaction can change keys in several slots. Each logged command must then be
     /// confined to one slot, because slot logs are read independently.
     pub(crate) several_slots: bool,
-    /// With `several_slots`, the slot and end offset of each part of `payload`.
+    /// The slot and end offset of each part of `payload`. Only recorded if `several_slots` is set.
     parts: Vec<(Slot, usize)>,
     /// Slots whose keys were all removed.
     pub(crate) flushed: Vec<Slot>,
@@ -231,7 +231,7 @@ impl PendingEffects {
         }
     }
 
-    /// Assigns everything added to `payload` since the last part to `slot`.
+    /// Ends the current part of `payload` and assigns it to `slot`.
     pub(crate) fn end_part(&mut self, slot: Slot) {
         match self.parts.last_mut() {
             _ if !self.several_slots => {}

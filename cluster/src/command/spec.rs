@@ -62,7 +62,8 @@ pub mod flag {
 pub enum KeySpec {
     /// There are no keys.
     None,
-    /// Every `step`th argument from `first` to `last` (negative: from the end).
+    /// The keys are the arguments from `first` to `last`, in increments of `step`. A negative index counts
+    /// from the end.
     Span {
         /// Index of the first key.
         first: usize,
@@ -71,7 +72,8 @@ pub enum KeySpec {
         /// Step between keys.
         step: usize,
     },
-    /// The argument at `count` gives the number of keys that follow. `destination` is an extra key before it.
+    /// The argument at `count` gives the number of keys that follow. `destination` is the index of an extra
+    /// key that precedes the count.
     Counted {
         /// Index of the key count argument.
         count: usize,
@@ -80,14 +82,14 @@ pub enum KeySpec {
     },
     /// A function locates the keys and passes each index to a callback.
     Found {
-        /// The function.
+        /// The function that locates the keys.
         find: fn(&Args<'_>, &mut dyn FnMut(usize)),
         /// Key index reported by COMMAND; 0 if no key has a fixed position.
         shown: usize,
     },
 }
 
-/// A single key, argument 1.
+/// The command takes a single key, at index 1.
 pub const ONE_KEY: KeySpec = KeySpec::Span { first: 1, last: 1, step: 1 };
 
 /// All arguments are keys.
@@ -174,7 +176,7 @@ pub enum CommandGroup {
 }
 
 impl CommandGroup {
-    /// Returns the name for COMMAND DOCS.
+    /// Returns the group name reported by COMMAND DOCS.
     pub fn name(self) -> &'static str {
         match self {
             CommandGroup::String => "string",
@@ -240,7 +242,7 @@ pub struct KeysCommand {
 pub struct CommandSpec {
     /// Lowercase name.
     pub name: &'static str,
-    /// Number of arguments, including the name. A negative value is a minimum.
+    /// Number of arguments, including the command name. A negative value -N means at least N arguments.
     pub arity: i16,
     /// A combination of [`flag`] bits.
     pub flags: u32,

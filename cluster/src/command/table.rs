@@ -43,7 +43,7 @@ pub fn all() -> impl Iterator<Item = &'static KeysCommand> {
 /// comparison.
 pub struct NameTable<T> {
     rows: Vec<(&'static str, T)>,
-    /// Index into `rows` plus one; 0 is empty.
+    /// Each bucket stores a 1-based index into `rows`, or 0 if it is empty.
     buckets: Vec<u16>,
 }
 

@@ -73,8 +73,8 @@ pub fn dequeue(keyspace: &Keyspace, wait: &KeyWait) {
     }
 }
 
-/// Returns true if a key the client was blocked on no longer holds a stream, and has not moved to another
-/// node.
+/// Returns true if a key that the client was blocked on is no longer a stream. Keys that migrated to another
+/// node are ignored.
 pub fn is_stream_deleted(node: &Node, wait: &KeyWait) -> bool {
     wait.keys.iter().any(|key| {
         let slot = Slot::for_key(key);

@@ -23,14 +23,14 @@ use crate::keyspace::partition::PartitionStats;
 use crate::keyspace::sieve::TICKET_BYTES;
 use crate::node::Node;
 
-/// Bytes per entry in a slot table, including its share of free positions.
+/// Bytes per entry in a slot table, including the amortized cost of unused capacity.
 pub const TABLE_ENTRY_BYTES: usize = 26;
 
 /// Maximum number of evictions per request batch. High enough to free more memory than a batch allocates, but
 /// low enough to bound latency.
 const EVICTIONS_PER_BATCH: usize = 1_024;
 
-/// Number of failed attempts after which no key is considered evictable.
+/// Number of failed attempts before concluding that there are no evictable keys.
 const FRUITLESS_MAX: usize = 64;
 
 /// Keys checked per sample when only keys with an expiry can be evicted.
@@ -190,7 +190,7 @@ fn pick_victim(
     best.map(|(_, key)| key)
 }
 
-/// A random key from a partition. With `volatile`, only keys with an expiry qualify.
+/// Returns a random key from a partition. If `volatile` is true, only keys with an expiry are considered.
 fn sample<'p>(partition: &'p Partition, volatile: bool, rng: &mut Rng) -> Option<&'p KeyEntry> {
     if !volatile {
         return partition.sample(rng.next_u64());

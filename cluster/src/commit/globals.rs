@@ -10,8 +10,8 @@ use crate::node::Node;
 ///
 /// # Errors
 ///
-/// `change` fails, the node is a replica, the new value is too large, or the log rejects it. The value is
-/// left unchanged.
+/// Fails if `change` returns an error, the node is a replica, or the new value is too large or cannot be
+/// logged. The value is left unchanged.
 pub fn change_global(
     node: &Node,
     effects: &mut PendingEffects,

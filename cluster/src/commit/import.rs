@@ -1,8 +1,9 @@
-//! Imports Redis or Valkey data: snapshots, and commands from append-only files or a replication stream. They
-//! are applied and logged like client commands, even on a node that rejects writes.
+//! Imports Redis or Valkey data from snapshots, append-only files or a replication stream. The data is
+//! applied and logged like client writes, even on a node that rejects writes.
 //!
-//! The commands already ran on the source and must have the same outcome here, so keys never expire for them:
-//! the source sends every removal. Any failing command fails the entire import.
+//! Imported commands have already run on the source and must produce the same result here. Keys therefore
+//! never expire while these commands run; instead, the source sends an explicit deletion. If any command
+//! fails, the entire import fails.
 
 use rustidocs_runtime::time;
 use shared::limits::QUERY_BUFFER_BYTES_MAX;
@@ -34,12 +35,12 @@ struct ImportCommand {
     request: OwnedRequest,
 }
 
-/// Imports data from Redis or Valkey. Error messages are written for operators and name the key.
+/// Imports data from Redis or Valkey. Error messages are intended for operators and include the affected key.
 pub struct Import<'n> {
     node: &'n Node,
     effects: PendingEffects,
     database: Database,
-    /// Inside MULTI/EXEC, the database that was selected at MULTI.
+    /// The database that was selected when MULTI was received, or `None` outside a transaction.
     transaction: Option<Database>,
     queue: Vec<ImportCommand>,
     queued_bytes: usize,
@@ -56,7 +57,7 @@ impl<'n> Import<'n> {
     ///
     /// # Errors
     ///
-    /// A key's database is out of range.
+    /// Fails if a key's database number is out of range.
     pub fn check(&self, snapshot: &Snapshot) -> Result<(), String> {
         let count = self.databases();
         let mut keys = snapshot.entries.iter().map(|entry| Database::split(entry.key()));
@@ -70,11 +71,12 @@ impl<'n> Import<'n> {
         self.node.config().databases
     }
 
-    /// Removes all keys and loads a snapshot's functions. [`Import::insert`] adds its keys.
+    /// Removes all existing keys and loads the snapshot's functions. Use [`Import::insert`] to add the
+    /// snapshot's keys.
     ///
     /// # Errors
     ///
-    /// The functions are too large, or the log rejects them.
+    /// Fails if the functions are too large or cannot be logged.
     pub fn begin(&mut self, snapshot: &Snapshot) -> Result<(), String> {
         self.abandon_transaction();
         self.database = snapshot.selected;
@@ -82,11 +84,11 @@ impl<'n> Import<'n> {
         self.set_libraries(&snapshot.libraries).map_err(|error| error.to_string())
     }
 
-    /// Inserts a snapshot key. Blocks while the disk is lagging.
+    /// Inserts a key from the snapshot. Blocks if disk writes cannot keep up.
     ///
     /// # Errors
     ///
-    /// The key exists, or the log rejects it.
+    /// Fails if the key already exists or cannot be logged.
     pub fn insert(&mut self, mut entry: KeyEntry) -> Result<(), String> {
         let (node, slot) = (self.node, Slot::for_key(entry.key()));
         let mut partition = node.keyspace.lock(slot.partition());
@@ -127,12 +129,12 @@ impl<'n> Import<'n> {
         (self.queue, self.queued_bytes) = (Vec::new(), 0);
     }
 
-    /// Runs the source's next command, or queues it until EXEC. Blocks while the disk is lagging.
+    /// Runs the next command from the source, or queues it until EXEC. Blocks if disk writes cannot keep up.
     ///
     /// # Errors
     ///
-    /// The command or its database does not exist on this node, the command fails, or its writes cannot be
-    /// logged.
+    /// Fails if the command or its database does not exist on this node, the command returns an error, or its
+    /// writes cannot be logged.
     pub fn apply_command(&mut self, args: Args<'_>) -> Result<(), String> {
         match &args.at(0).to_ascii_lowercase()[..] {
             b"ping" | b"replconf" => {}
@@ -290,8 +292,8 @@ fn too_few_databases(count: usize) -> String {
     format!("this node is configured with only {count} databases")
 }
 
-/// Copies a request, stripping two no-op options from XADD and XTRIM: `KEEPREF`, which Redis 8 adds but is
-/// the default behavior, and `LIMIT`, which is left over when the source makes an approximate trim exact.
+/// Copies a request, stripping two no-op options from XADD and XTRIM. `KEEPREF` is added by Redis 8 but is
+/// already the default. `LIMIT` is left over when the source converts an approximate trim to an exact trim.
 fn strip_noop_options(args: &Args<'_>) -> OwnedRequest {
     if !args.is(0, "xadd") && !args.is(0, "xtrim") {
         return OwnedRequest::copy(args);

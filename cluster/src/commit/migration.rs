@@ -65,7 +65,7 @@ impl Presence {
         self.several |= seen > 1;
     }
 
-    /// Decides from slot ownership whether the command can run here.
+    /// Checks slot ownership to determine whether the command can run on this node.
     fn decide(self, slot: Slot, owner: Ownership) -> Result<Decision, CommandError> {
         match owner {
             Ownership::Migrating(_) if self.in_transit.is_some() => {
@@ -118,13 +118,13 @@ fn check_whole_slot(
     Ok(())
 }
 
-/// Checks whether a command queued after MULTI can run on this node. Any rejection, or wait for a key in
-/// transit, happens at queue time rather than at EXEC.
+/// Checks whether a command queued after MULTI can run on this node. If the command must be rejected or must
+/// wait for a key in transit, that happens when it is queued rather than at EXEC.
 ///
 /// # Errors
 ///
-/// [`CommandError::InTransfer`] if a key is in transit. A redirection or rejection if the command cannot run
-/// here while its slot is migrating.
+/// Returns [`CommandError::InTransfer`] if a key is in transit. Returns a redirection or another error if the
+/// command cannot run on this node while its slot is migrating.
 #[inline]
 pub fn check_queued(
     node: &Node,
@@ -217,10 +217,10 @@ pub struct InFlightKey {
 }
 
 impl<'s> InFlightKeys<'s> {
-    /// Starts transferring the keys that exist.
+    /// Starts transferring the given keys, skipping any that do not exist.
     ///
     /// # Errors
-    /// One of the keys is already in transit.
+    /// Fails if any of the keys is already in transit.
     pub fn begin(node: &'s Node, keys: &[&[u8]], now_ms: u64) -> Result<InFlightKeys<'s>, CommandError> {
         let mut keys_in_transit = InFlightKeys { node, effects: PendingEffects::default(), keys: Vec::new() };
         for &key in keys {
@@ -253,8 +253,8 @@ impl<'s> InFlightKeys<'s> {
     /// Finishes transferring the first key. The key is removed locally only if the target received it.
     ///
     /// # Errors
-    /// The key is kept if it changed after being sent (only possible in a non-migrating slot), or if this
-    /// node has become a replica.
+    /// Fails and keeps the key if it changed after being sent (only possible in a non-migrating slot), or if
+    /// this node has become a replica.
     pub fn finish_first(&mut self, arrived: bool) -> Result<(), CommandError> {
         if self.keys.is_empty() {
             return Ok(());

@@ -58,8 +58,8 @@ pub enum CommandOutcome {
 ///
 /// # Errors
 ///
-/// The handler fails, the command is not allowed on this replica or during slot migration, or its writes
-/// cannot be logged.
+/// Fails if the handler returns an error, the command is not allowed on this replica or during slot
+/// migration, or its writes cannot be logged.
 pub fn run(
     node: &Node,
     effects: &mut PendingEffects,
@@ -115,12 +115,13 @@ pub fn run(
     result.map(|()| CommandOutcome::Done)
 }
 
-/// Runs a transaction atomically. No other command interleaves, and it is logged in full or not at all.
+/// Runs a transaction atomically. No other commands are interleaved with it, and it is logged either in full
+/// or not at all.
 ///
 /// # Errors
 ///
-/// A command is not allowed on this replica or during slot migration, or the writes cannot be logged. Errors
-/// from individual commands are handled by `each`.
+/// Fails if a command is not allowed on this replica or during slot migration, or if the writes cannot be
+/// logged. Errors from individual commands are handled by `each`.
 pub fn run_all<'q>(
     node: &Node,
     effects: &mut PendingEffects,
@@ -196,7 +197,7 @@ impl Transaction<'_> {
     ///
     /// # Errors
     ///
-    /// Any error from the handler.
+    /// Propagates any error from the handler.
     pub fn run(
         &mut self,
         (spec, handler, args): (&CommandSpec, KeysHandler, Args<'_>),

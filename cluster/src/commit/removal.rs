@@ -117,7 +117,8 @@ pub fn remove_all_keys(node: &Node) {
     }
 }
 
-/// Removes all keys in these slots and logs the removal. A no-op on replicas, whose primary does this.
+/// Removes all keys in these slots and logs the removal. Does nothing on a replica, because the primary
+/// performs the removal.
 pub fn remove_slot_keys(node: &Node, slots: impl Iterator<Item = Slot>) {
     let mut effects = PendingEffects::default();
     for slot in slots {

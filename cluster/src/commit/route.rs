@@ -17,9 +17,9 @@ pub enum Route {
     Several(Vec<usize>),
     /// Lock these partitions, plus any that a script accesses later.
     Growing(Vec<usize>),
-    /// All locks.
+    /// Lock all partitions at once.
     All,
-    /// All locks, one at a time.
+    /// Lock each partition in turn.
     OneByOne,
     /// No lock: the request has no key.
     NoKeys,
@@ -34,11 +34,11 @@ pub struct ClientFlags {
     pub readonly: bool,
 }
 
-/// Returns the locks a request needs, or why this node rejects it.
+/// Returns the locks that a request needs, or an error if this node rejects the request.
 ///
 /// # Errors
 ///
-/// [`CommandError::CrossSlot`] if the keys span multiple slots in a cluster, or any error from
+/// Returns [`CommandError::CrossSlot`] if the keys span multiple slots in a cluster, or any error from
 /// [`check_slot`].
 #[inline]
 pub fn route(
@@ -113,8 +113,8 @@ pub fn check_slot(
 ///
 /// # Errors
 ///
-/// [`CommandError::Moved`] if another node serves the slot, [`CommandError::InTransfer`] while it is changing
-/// owners, `CLUSTERDOWN` if it is unassigned or the cluster is down.
+/// Returns [`CommandError::Moved`] if another node serves the slot, [`CommandError::InTransfer`] if the slot
+/// is changing owners, or `CLUSTERDOWN` if it is unassigned or the cluster is down.
 #[cold]
 pub fn check_slot_with_owner(
     config: &Config,

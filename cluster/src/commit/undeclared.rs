@@ -55,7 +55,8 @@ impl Transaction<'_> {
         }
     }
 
-    /// Re-enables removal of expired keys after starting with `keeps_expired`. Primary only.
+    /// Re-enables removal of expired keys in a transaction that started with `keeps_expired` set. Must only
+    /// be called on a primary.
     pub fn remove_expired(&mut self) {
         self.clock.keeps_expired = false;
     }

@@ -1,4 +1,4 @@
-//! Consistency levels, requested by a client or defaulted from the `consistency` setting.
+//! Consistency levels. Clients can request a level, and the `consistency` setting provides the default.
 
 /// Which nodes must have the data before a key command replies (CLIENT CONSISTENCY).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

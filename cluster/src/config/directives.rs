@@ -30,7 +30,7 @@ pub enum ConfigError {
     /// A file could not be read.
     #[error("Fatal error, can't open config file '{path}': {source}")]
     Unreadable {
-        /// The file.
+        /// The path to the file.
         path: PathBuf,
         /// The OS error.
         source: std::io::Error,
@@ -62,8 +62,8 @@ impl Directive {
 ///
 /// # Errors
 ///
-/// [`ConfigError::Unreadable`] if a file cannot be read, [`ConfigError::Directive`] if a directive or option
-/// is rejected.
+/// Returns [`ConfigError::Unreadable`] if a file cannot be read, or [`ConfigError::Directive`] if a directive
+/// or option is rejected.
 pub fn load(args: impl Iterator<Item = String>) -> Result<RawSettings, ConfigError> {
     let mut args = args.peekable();
     let mut directives = Vec::new();
@@ -106,7 +106,7 @@ fn enable_log_instead_of_snapshots(
     Ok(())
 }
 
-/// Parses `--NAME WORD…` options. Each one extends to the next argument starting with `--`.
+/// Parses `--NAME WORD…` options. An option's values continue until the next argument that starts with `--`.
 fn parse_options(
     args: impl Iterator<Item = String>,
     directives: &mut Vec<Directive>,

@@ -11,19 +11,19 @@ pub enum SettingKind {
     Int(i64, i64),
     /// A byte size with units (`1k` = 1000, `1kb` = 1024), up to a limit.
     Memory(u64),
-    /// One of these words.
+    /// One of a fixed set of values.
     OneOf(&'static [&'static str]),
-    /// One word.
+    /// A single string.
     Text,
     /// Keyspace event class flags.
     Events,
-    /// Up to this many words.
+    /// A list of strings, with the given maximum number of items.
     Words(usize),
     /// Any number of percentages, from 0 to 100.
     Percentages,
     /// File permissions in octal.
     Permissions,
-    /// `save SECONDS CHANGES…`, or one empty word.
+    /// `save SECONDS CHANGES…`, or an empty string.
     Save,
     /// `client-output-buffer-limit CLASS HARD SOFT SECONDS…`.
     OutputLimits,
@@ -38,7 +38,7 @@ impl SettingKind {
     ///
     /// # Errors
     ///
-    /// The value is invalid for this kind. The message is worded as in redis-server.
+    /// Fails if the value is invalid for this kind of setting. The error message matches redis-server's.
     pub fn canonical(self, words: &[&str], before: &str) -> Result<String, String> {
         let wrong_number = || Err("Bad directive or wrong number of arguments".to_owned());
         match (self, words) {
@@ -123,7 +123,8 @@ fn save(words: &[&str]) -> Result<String, String> {
     }
 }
 
-/// Updates the given classes in `before`, which holds the limits for all three.
+/// Updates the output buffer limits for the given client classes. `before` contains the current limits for
+/// all three classes.
 fn output_limits(words: &[&str], before: &str) -> Result<String, String> {
     let words: Vec<_> = words.iter().flat_map(|word| word.split_whitespace()).collect();
     let mut all: Vec<String> = before.split(' ').map(str::to_owned).collect();
@@ -152,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_accepts_decimal_and_binary_units() {
+    fn memory_sizes_accept_decimal_and_binary_units() {
         for (text, bytes) in [
             ("0", Some(0)),
             ("1k", Some(1_000)),
@@ -187,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn save_requires_pairs_of_numbers() {
+    fn save_setting_requires_pairs_of_numbers() {
         assert_eq!(SettingKind::Save.canonical(&["3600", "1", "300", "100"], "").unwrap(), "3600 1 300 100");
         assert_eq!(SettingKind::Save.canonical(&[""], "60 1").unwrap(), "");
         assert!(SettingKind::Save.canonical(&["60"], "").is_err());

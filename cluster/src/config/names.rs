@@ -33,14 +33,15 @@ pub enum Mutability {
 pub enum SupportLevel {
     /// Fully supported.
     Works,
-    /// A Redis tuning knob with no effect here, for the given reason. Any value is accepted and returned by
-    /// CONFIG GET, because admin tools set it. Logged at startup.
+    /// A Redis tuning setting that has no effect on this server, for the given reason. Because admin tools
+    /// set it, any value is accepted and returned by CONFIG GET. A notice is logged at startup.
     Tuning(&'static str),
-    /// Fixed at the default, for the given reason. Ignoring another value is harmless, so startup only warns,
-    /// which keeps redis-server configurations working. CONFIG SET rejects the value.
+    /// Only the default value is supported, for the given reason. Other values are safe to ignore, so they
+    /// only cause a warning at startup, which keeps redis-server configurations working. CONFIG SET rejects
+    /// them.
     Idle(&'static str),
-    /// Fixed at the default, for the given reason. Other values are always rejected, because ignoring them
-    /// could compromise data or security.
+    /// Only the default value is supported, for the given reason. Other values are always rejected, because
+    /// ignoring them could compromise data or security.
     Missing(&'static str),
 }
 

@@ -62,7 +62,7 @@ fn push_line(new: &mut String, name: &str, text: &str) {
     }
 }
 
-/// Appends a line of these words.
+/// Appends the given arguments as one line.
 fn push(new: &mut String, words: &[&str]) {
     *new += &words.join(" ");
     new.push('\n');

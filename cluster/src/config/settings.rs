@@ -23,7 +23,7 @@ pub struct RawSettings {
 /// The reason a setting is fixed at its default.
 type Reason = &'static str;
 
-/// CONFIG SET errors, worded as in redis-server. Nothing was changed.
+/// CONFIG SET errors, with the same messages as redis-server. No settings are changed when an error occurs.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SetError {
     /// Unknown setting.
@@ -92,12 +92,13 @@ impl RawSettings {
     ///
     /// # Errors
     ///
-    /// The name is unknown or the value is invalid. The message gives the reason.
+    /// Fails if the name is unknown or the value is invalid. The error message explains why.
     pub fn put(&mut self, name: &str, words: &[&str]) -> Result<(), String> {
         self.set_or_ignore(name, words).map(drop)
     }
 
-    /// Sets a value. If the value can be safely ignored and the default is kept instead, returns the reason.
+    /// Sets a value. If the value is unsupported but safe to ignore, keeps the default and returns the
+    /// reason.
     fn set_or_ignore(&mut self, name: &str, words: &[&str]) -> Result<Option<Reason>, String> {
         let index = names::index(name).ok_or(match name {
             "loadmodule" => "this server cannot load modules",
@@ -119,8 +120,8 @@ impl RawSettings {
     ///
     /// # Errors
     ///
-    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] for a change to an immutable setting,
-    /// a duplicate name, or an invalid value.
+    /// Returns [`SetError::Unknown`] if a name is unknown, or [`SetError::Refused`] if a setting is
+    /// immutable, is specified twice, or has an invalid value.
     pub fn with_changes(&self, pairs: &[(String, String)]) -> Result<(RawSettings, Config), SetError> {
         let mut new = self.clone();
         let refused =
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn unsupported_settings_keep_default_or_are_rejected() {
+    fn unsupported_settings_keep_their_defaults_or_are_rejected() {
         let mut settings = RawSettings::default();
         assert_eq!(settings.set_or_ignore("shutdown-timeout", &["10"]), Ok(None));
         assert!(settings.set_or_ignore("shutdown-timeout", &["16"]).unwrap().is_some());

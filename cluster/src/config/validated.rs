@@ -1,4 +1,4 @@
-//! Typed, validated settings. Those with no effect on this node are omitted.
+//! Typed, validated settings. Settings that have no effect on this node are omitted.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -24,7 +24,7 @@ pub enum AppendFsync {
     Always,
     /// Sync within one second.
     EverySecond,
-    /// The operating system decides.
+    /// Let the operating system decide when to sync.
     No,
 }
 
@@ -57,9 +57,10 @@ pub enum EvictionCriterion {
 /// Client output buffer limits. A client that exceeds them is disconnected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OutputLimit {
-    /// Disconnect immediately above this many bytes; 0 means no limit.
+    /// The client is disconnected immediately if its output buffer exceeds this many bytes; 0 means no limit.
     pub hard_bytes: u64,
-    /// Disconnect after [`OutputLimit::soft_s`] above this many bytes; 0 means no limit.
+    /// The client is disconnected if its output buffer stays above this many bytes for
+    /// [`OutputLimit::soft_s`] seconds; 0 means no limit.
     pub soft_bytes: u64,
     /// Time allowed above `soft_bytes`, in seconds.
     pub soft_s: u64,
@@ -88,7 +89,7 @@ pub enum EndpointType {
 /// Clients allowed to use DEBUG.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DebugAccess {
-    /// None.
+    /// No clients.
     Nobody,
     /// Clients on the same machine.
     Local,
@@ -99,7 +100,8 @@ pub enum DebugAccess {
 /// Validated settings.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// Client port. 0 lets the OS choose, or disables it if there is a TLS port or Unix socket.
+    /// The client port. If 0, the OS chooses a port, unless a TLS port or Unix socket is configured, in which
+    /// case this port is disabled.
     pub port: u16,
     /// Path of the Unix socket, if there is one.
     pub unix_socket: Option<PathBuf>,
@@ -129,7 +131,8 @@ pub struct Config {
     pub appendfsync: AppendFsync,
     /// Default consistency level for clients.
     pub consistency: Consistency,
-    /// Percentage growth since the last rewrite that triggers another; 0 means never.
+    /// Percentage by which the log must grow after a rewrite to trigger the next rewrite; 0 disables
+    /// automatic rewrites.
     pub rewrite_percentage: u64,
     /// Minimum log size for a rewrite, in bytes.
     pub rewrite_min_bytes: u64,
@@ -142,7 +145,8 @@ pub struct Config {
     pub cluster_config_file: String,
     /// Cluster bus port; 0 means `port` + 10,000.
     pub cluster_port: u16,
-    /// Node timeout in milliseconds. A node unresponsive for longer is suspected of failure.
+    /// Node timeout in milliseconds. A node that is unresponsive for longer than this is flagged as possibly
+    /// failing.
     pub cluster_node_timeout_ms: u64,
     /// True if the whole cluster is down when a slot has no owner.
     pub cluster_require_full_coverage: bool,
@@ -150,7 +154,7 @@ pub struct Config {
     pub cluster_allow_reads_when_down: bool,
     /// Election priority among replicas with the same offset, lowest first. 0 means never elected.
     pub replica_priority: u32,
-    /// True if this replica only fails over manually.
+    /// True if this replica can only be promoted by a manual failover.
     pub cluster_replica_no_failover: bool,
     /// True if this replica can migrate to a primary that has lost all its replicas.
     pub cluster_allow_replica_migration: bool,
@@ -190,7 +194,7 @@ pub struct Config {
     pub logfile: String,
     /// Minimum log level: `debug`, `verbose`, `notice`, `warning`, `nothing`.
     pub loglevel: String,
-    /// File that holds the PID while the node runs; empty for none.
+    /// Path to the PID file, or an empty string to disable it.
     pub pidfile: String,
     /// Dataset size in bytes above which keys are evicted or writes rejected; 0 means no limit.
     pub maxmemory: u64,
@@ -204,7 +208,7 @@ pub struct Config {
     pub lfu_log_factor: u32,
     /// Minutes between LFU counter decrements; 0 means never.
     pub lfu_decay_min: u32,
-    /// One in this many commands is sampled for hot keys; 0 disables sampling.
+    /// The hot key sampling ratio: a value of N samples one in every N commands, and 0 disables sampling.
     pub hot_keys_ratio: u32,
     /// Maximum number of keys tracked by CLIENT TRACKING; 0 applies only the built-in limit.
     pub tracked_keys_max: usize,
@@ -232,7 +236,7 @@ pub struct Config {
     pub latency_threshold: Duration,
     /// True to record per-command latency distributions.
     pub latency_tracking: bool,
-    /// Script run time after which other clients get BUSY, in milliseconds.
+    /// How long a script can run before other clients receive a BUSY error, in milliseconds.
     pub busy_reply_ms: u64,
     /// Latency percentiles reported by INFO.
     pub latency_percentiles: Vec<f64>,
@@ -254,8 +258,7 @@ pub struct Config {
     pub repl_digest_period_s: u64,
     /// Minimum number of connected replicas required to accept writes; 0 disables the check.
     pub min_replicas_to_write: usize,
-    /// Maximum time in seconds since a replica's last response for it to count toward
-    /// `min_replicas_to_write`.
+    /// A replica counts toward `min_replicas_to_write` only if it has responded within this many seconds.
     pub min_replicas_max_lag_s: u64,
 }
 
@@ -263,8 +266,8 @@ pub struct Config {
 type InvalidSetting = (&'static str, String);
 
 impl Config {
-    /// Maximum time to wait for a peer. After this long, an unresponsive node has been marked as failed or
-    /// removed from the in-sync set.
+    /// Maximum time to wait for a peer. By the time it elapses, an unresponsive node will have been marked as
+    /// failed or removed from the in-sync set.
     pub fn peer_timeout(&self) -> Duration {
         Duration::from_millis(PEER_TIMEOUTS.saturating_mul(self.cluster_node_timeout_ms.max(1)))
     }
@@ -273,7 +276,8 @@ impl Config {
     ///
     /// # Errors
     ///
-    /// A value is invalid or conflicts with another. The error gives the setting name and the reason.
+    /// Fails if a value is invalid or conflicts with another setting. The error includes the setting name and
+    /// the reason.
     pub fn from_settings(settings: &RawSettings) -> Result<Config, InvalidSetting> {
         let text = |name| settings.get(name).unwrap_or_default();
         let owned = |name| text(name).to_owned();

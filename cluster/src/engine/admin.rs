@@ -21,10 +21,10 @@ const FORGOTTEN_MS: u64 = 60_000;
 /// Admin command errors, worded as in Redis.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterAdminError {
-    /// FORGET with this node's own ID.
+    /// FORGET was called with this node's own ID.
     #[error("I tried hard but I can't forget myself...")]
     ForgetMyself,
-    /// FORGET with the ID of this node's primary.
+    /// FORGET was called with the ID of this node's primary.
     #[error("Can't forget my master!")]
     ForgetMyPrimary,
     /// Unknown node ID.
@@ -36,37 +36,37 @@ pub enum ClusterAdminError {
     /// A slot to be removed has no owner.
     #[error("Slot {0} is already unassigned")]
     Unassigned(u16),
-    /// SETSLOT MIGRATING for another node's slot.
+    /// SETSLOT MIGRATING was called for another node's slot.
     #[error("I'm not the owner of hash slot {0}")]
     NotOwner(u16),
-    /// SETSLOT IMPORTING for a slot that this node owns.
+    /// SETSLOT IMPORTING was called for a slot that this node already owns.
     #[error("I'm already the owner of hash slot {0}")]
     AlreadyOwner(u16),
-    /// SETSLOT MIGRATING or IMPORTING with an unknown node.
+    /// SETSLOT MIGRATING or IMPORTING was called with an unknown node.
     #[error("I don't know about node {0}")]
     Stranger(String),
     /// SETSLOT NODE would reassign a slot that still has keys on this node.
     #[error("Can't assign hashslot {0} to a different node while I still hold keys for this hash slot.")]
     HoldsKeys(u16),
-    /// REPLICATE with this node's own ID.
+    /// REPLICATE was called with this node's own ID.
     #[error("Can't replicate myself")]
     ReplicateMyself,
-    /// REPLICATE with a replica's ID.
+    /// REPLICATE was called with a replica's ID.
     #[error("I can only replicate a master, not a replica.")]
     ReplicaOfReplica,
-    /// REPLICATE with the ID of a primary that has no log.
+    /// REPLICATE was called with the ID of a primary that has no log.
     #[error("A primary with replicas requires a log: appendonly must be yes on node {0}")]
     KeepsNoLog(NodeId),
-    /// REPLICATE on a node that would lose data.
+    /// REPLICATE was called on a node that is not empty and would lose data.
     #[error("To set a master the node must be empty and without assigned slots.")]
     NotEmpty,
-    /// SETSLOT with a replica's ID.
+    /// SETSLOT was called with a replica's ID.
     #[error("Target node is not a master")]
     TargetIsReplica,
-    /// ADDSLOTS on a replica.
+    /// ADDSLOTS was called on a replica.
     #[error("This node is a replica: only masters own slots")]
     OwnsNothing,
-    /// SETSLOT on a replica.
+    /// SETSLOT was called on a replica.
     #[error("You can use SETSLOT only with masters.")]
     NotPrimary,
     /// The slot is already migrating.
@@ -90,7 +90,7 @@ pub enum ClusterAdminError {
     /// The source node does not own the slots.
     #[error("Hash slot {0} is not served by the source node")]
     NotTheirs(u16),
-    /// MIGRATESLOTS to a node whose address is not known.
+    /// The address of the MIGRATESLOTS target is unknown.
     #[error("The address of the target node is unknown")]
     NoAddress,
     /// This node is involved in too many transfers.
@@ -99,13 +99,13 @@ pub enum ClusterAdminError {
     /// The transfer has finished or was rejected.
     #[error("The slot migration has already finished")]
     TransferOver,
-    /// SET-CONFIG-EPOCH on a node that already has peers.
+    /// SET-CONFIG-EPOCH was called on a node that already has peers.
     #[error("The user can assign a config epoch only when the node does not know any other node.")]
     NotAlone,
-    /// SET-CONFIG-EPOCH on a node that has an epoch.
+    /// SET-CONFIG-EPOCH was called on a node that already has a config epoch.
     #[error("Node config epoch is already non-zero")]
     EpochSet,
-    /// SET-CONFIG-EPOCH with a number out of range.
+    /// The epoch passed to SET-CONFIG-EPOCH is out of range.
     #[error("Invalid config epoch specified: {0}")]
     BadEpoch(i64),
 }
@@ -128,7 +128,7 @@ impl Engine {
     /// `CLUSTER FORGET`.
     ///
     /// # Errors
-    /// The ID is unknown or is this node's own.
+    /// Fails if the ID is unknown or refers to this node.
     pub fn forget(&mut self, id: NodeId, now: MonotonicTime) -> Result<(), ClusterAdminError> {
         if id == self.topology.my_id() {
             return Err(ClusterAdminError::ForgetMyself);
@@ -146,10 +146,12 @@ impl Engine {
         Ok(())
     }
 
-    /// `CLUSTER REPLICATE`: makes this node follow a primary. `is_empty` is true if it holds no keys.
+    /// `CLUSTER REPLICATE`: makes this node a replica of the given primary. `is_empty` is true if this node
+    /// has no keys.
     ///
     /// # Errors
-    /// The other node is not a primary in the cluster, or this node is a primary with slots or keys.
+    /// Fails if the other node is not a primary in the cluster, or if this node is a primary with slots or
+    /// keys.
     pub fn replicate(
         &mut self,
         primary: NodeId,
@@ -186,7 +188,7 @@ impl Engine {
     /// `CLUSTER ADDSLOTS`, `ADDSLOTSRANGE`.
     ///
     /// # Errors
-    /// One of the slots already has an owner.
+    /// Fails if any of the slots already has an owner.
     pub fn add_slots(&mut self, slots: &SlotSet) -> Result<(), ClusterAdminError> {
         if self.topology.me().primary.is_some() {
             return Err(ClusterAdminError::OwnsNothing);
@@ -207,7 +209,7 @@ impl Engine {
     /// `CLUSTER DELSLOTS`, `DELSLOTSRANGE`: unassigns the slots in this node's view only.
     ///
     /// # Errors
-    /// One of the slots has no owner.
+    /// Fails if any of the slots is unassigned.
     pub fn delete_slots(&mut self, slots: &SlotSet) -> Result<(), ClusterAdminError> {
         if let Some(free) = slots.iter().find(|&s| self.topology.owner(s).is_none()) {
             return Err(ClusterAdminError::Unassigned(free.number()));
@@ -246,7 +248,7 @@ impl Engine {
     /// target.
     ///
     /// # Errors
-    /// This node does not own the slot, or the target node is unknown.
+    /// Fails if this node does not own the slot or the target node is unknown.
     pub fn migrate_slot(&mut self, slot: Slot, to: NodeId) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         if !self.topology.me().slots().contains(slot) {
@@ -268,7 +270,7 @@ impl Engine {
     /// `CLUSTER SETSLOT slot IMPORTING from`: clients that send ASKING are served.
     ///
     /// # Errors
-    /// This node already owns the slot, or the source node is unknown.
+    /// Fails if this node already owns the slot or the source node is unknown.
     pub fn import_slot(&mut self, slot: Slot, from: NodeId) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         if self.topology.me().slots().contains(slot) {
@@ -284,7 +286,7 @@ impl Engine {
     /// `CLUSTER SETSLOT slot STABLE`: cancels the migration. The slot stays with its owner.
     ///
     /// # Errors
-    /// This node is not a primary, or has released the slot.
+    /// Fails if this node is not a primary or has already released the slot.
     pub fn set_slot_stable(&mut self, slot: Slot) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         self.ensure_not_released(slot)?;
@@ -308,7 +310,7 @@ impl Engine {
     /// - The node that imported the slot claims it ([`Engine::claim_imported`]).
     ///
     /// # Errors
-    /// The node is unknown, keys would be left behind, or the slot was assigned to another node.
+    /// Fails if the node is unknown, keys would be left behind, or the slot was assigned to another node.
     pub fn set_slot_node(&mut self, slot: Slot, to: NodeId, keys: SlotKeys) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         self.ensure_not_in_transfer(slot)?;
@@ -389,7 +391,7 @@ impl Engine {
     /// `CLUSTER SET-CONFIG-EPOCH`. Only allowed on a node with no peers and no config epoch.
     ///
     /// # Errors
-    /// The node already has peers or a config epoch, or the number is not a valid epoch.
+    /// Fails if the node already has peers or a config epoch, or if the number is not a valid epoch.
     pub fn set_config_epoch(&mut self, epoch: i64) -> Result<(), ClusterAdminError> {
         let number = u64::try_from(epoch)
             .ok()

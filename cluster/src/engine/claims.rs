@@ -10,8 +10,8 @@ use super::message::{Claim, Heartbeat, Message};
 use super::receive::Packet;
 
 impl Engine {
-    /// Handles a member's slot claims, accepting each one for which its epoch is high enough. If a claim is
-    /// stale, replies with the current owner.
+    /// Handles a member's slot claims. A claim is accepted if the member's epoch is high enough. If a claim
+    /// is stale, replies with the current owner.
     pub(super) fn handle_claims(&mut self, packet: Packet, heartbeat: &Heartbeat) {
         if let Some(member) = self.topology.member(packet.sender)
             && self.is_superseded(member)

@@ -1,5 +1,5 @@
-//! Duplicate node IDs, caused by copying a node's directory. The existing process wins as long as it is
-//! alive.
+//! Detects duplicate node IDs, which result from copying a node's directory. The existing process keeps the
+//! ID as long as it is alive.
 
 use std::net::SocketAddr;
 

@@ -23,8 +23,8 @@ pub enum Effect {
     SlotsLost(SlotSet),
     /// These slots belong to another shard. Delete their local data.
     Forget(SlotSet),
-    /// A node in another shard has asked to claim a slot that it is importing. Release the slot once it has
-    /// no keys left on this node.
+    /// A node in another shard has requested ownership of a slot that it is importing. Release the slot once
+    /// none of its keys remain on this node.
     AskedToClaim(NodeId, ClaimRequest),
     /// A slot's owner has replied to this node's claim request.
     ClaimAnswered,
@@ -37,7 +37,7 @@ pub enum Effect {
     Follow,
     /// Switch to the primary role, appending to the existing log.
     Promote,
-    /// Pause (true) or resume client writes.
+    /// Pause client writes if true, or resume them if false.
     Pause(bool),
     /// Open an outgoing link.
     Connect {

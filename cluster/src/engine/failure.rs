@@ -6,10 +6,10 @@ use super::engine::Engine;
 use super::message::Message;
 use crate::topology::{Health, MonotonicTime};
 
-/// Lifetime of a failure report, in node timeouts.
+/// How long a failure report remains valid, as a multiple of the node timeout.
 const REPORT_TIMEOUTS: u64 = 2;
-/// Delay before a failed slot-owning primary that responds again is marked reachable, as a multiple of the
-/// node timeout. Until then, a replica can still take over.
+/// Delay before clearing the FAIL flag of a recovered primary that owns slots, as a multiple of the node
+/// timeout. During this delay, a replica can still take over.
 const UNDO_TIMEOUTS: u64 = 2;
 
 impl Engine {

@@ -1,4 +1,5 @@
-//! Handshakes: a new node is tracked under a random ID until its first pong reveals the real one.
+//! Node handshakes. A new node is tracked under a random placeholder ID until its first pong provides its
+//! real ID.
 
 use rustidocs_runtime::rng::Rng;
 use shared::limits::CLUSTER_NODES_MAX;
@@ -11,7 +12,8 @@ use super::receive::Packet;
 use crate::topology::{Address, JoinStage, Member, MonotonicTime};
 
 impl Engine {
-    /// Starts a handshake. Returns false if one with this address is in progress, or the cluster is full.
+    /// Starts a handshake. Returns false if a handshake with this address is already in progress or the
+    /// cluster is full.
     pub(super) fn begin_handshake(
         &mut self,
         address: Address,

@@ -16,7 +16,7 @@ const RUMORS_MIN: usize = 3;
 const RUMORS_SHARE: usize = 10;
 
 impl Engine {
-    /// The heartbeat for `to`, or for an unknown node.
+    /// Builds a heartbeat to send to the node `to`, or to a node that has not been identified yet.
     pub(super) fn heartbeat(&self, to: Option<NodeId>, now: MonotonicTime, rng: &mut Rng) -> Heartbeat {
         let me = self.topology.me();
         let known = me.address.unwrap_or(Address::UNKNOWN);

@@ -23,11 +23,11 @@ pub enum Message {
     Meet(Heartbeat),
     /// Reports that a majority of primaries agrees that this node has failed.
     Fail(NodeId),
-    /// Reply to a stale claim, giving the slots' owner.
+    /// A reply to a stale claim that identifies the current owner of the slots.
     Update(Claim),
     /// A new in-sync set from a shard's primary. Takes effect once a majority has recorded it.
     InSync(ShardId, InSyncSet),
-    /// Confirms that the set is on disk.
+    /// Confirms that the in-sync set has been written to disk.
     Recorded(ShardId, InSyncAck),
     /// Requests a vote.
     VoteRequest(Box<VoteRequest>),
@@ -72,16 +72,16 @@ pub struct TransferQuery {
 /// Acknowledgment that a node has persisted an in-sync set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InSyncAck {
-    /// The term of the primary that sent it.
+    /// The term of the primary that sent the in-sync set.
     pub term: Epoch,
     /// The set's version within that term.
     pub version: u64,
-    /// The per-shard terms recorded by the voter. It cannot form a quorum with another voter whose term has
-    /// ended.
+    /// The per-shard terms recorded by this voter. If they show that another voter's term has ended, the two
+    /// voters cannot count toward the same quorum.
     pub terms: ShardTerms,
 }
 
-/// A vote request from a candidate for primary of its shard.
+/// A vote request from a node that is a candidate to become its shard's primary.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VoteRequest {
     /// The election epoch, which becomes the candidate's term if it wins.
@@ -110,10 +110,12 @@ pub struct Vote {
     pub epoch: Epoch,
     /// The shard holding the election.
     pub shard: ShardId,
-    /// The in-sync set the voter had recorded. After voting, it never records an older one.
+    /// The in-sync set that the voter had recorded when it voted. The voter never records an older set
+    /// afterward.
     pub recorded: InSyncSet,
-    /// The voter's records for all other shards, including its own. The new primary needs them to vote in
-    /// those shards' elections, and the old primary may have been the only other node that had them.
+    /// The voter's records for every shard except the candidate's, including the voter's own shard. The new
+    /// primary needs these records to vote in those shards' elections, and the old primary may have had the
+    /// only other copy.
     pub others: BTreeMap<ShardId, Shard>,
 }
 
@@ -139,7 +141,7 @@ pub struct Heartbeat {
     pub serving: bool,
     /// End of the sender's log: the replication offset.
     pub offset: u64,
-    /// In a ping, the send time on the sender's clock. Echoed in the pong.
+    /// The time at which the ping was sent, according to the sender's clock. The pong echoes this value.
     pub stamp: u64,
     /// Lease duration in milliseconds; 0 for none. A primary's ping asks the peer not to vote for a
     /// replacement for this long, and the pong grants the request.
@@ -184,13 +186,13 @@ pub struct GossipEntry {
 pub enum GossipedHealth {
     /// The node is responding.
     Reachable,
-    /// PFAIL.
+    /// The node may have failed (PFAIL).
     Suspected,
-    /// FAIL.
+    /// The node has failed (FAIL).
     Failed,
 }
 
-/// The slots of a node, and the epoch of its claim to them.
+/// A node's claim to a set of slots in a given epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
     /// The owner.

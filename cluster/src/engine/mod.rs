@@ -15,11 +15,11 @@
 //! - [`heartbeat`]: builds pings and pongs. [`receive`]: handles them. [`rumors`]: handles their reports
 //!   about other nodes.
 //! - [`handshake`]: adds new nodes. `duplicate_id`: two processes with the same node ID.
-//! - [`failure`]: suspicions, failure reports, majorities.
+//! - [`failure`]: failure detection based on reports from a majority of primaries.
 //! - [`failover`]: elects the primary of each shard, so that no saved write is lost.
 //! - [`claims`]: slot claims and epoch collisions. [`slots`]: moves slots to another shard.
 //! - [`state`]: the cluster state, ok or fail.
-//! - [`admin`]: admin commands: `CLUSTER MEET`, `FORGET`, `ADDSLOTS`….
+//! - [`admin`]: admin commands such as `CLUSTER MEET`, `FORGET` and `ADDSLOTS`.
 
 pub mod admin;
 mod claims;

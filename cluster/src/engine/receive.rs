@@ -223,7 +223,8 @@ impl Engine {
         }
     }
 
-    /// Tries the address that an unreachable member's hostname resolves to. A pong confirms it.
+    /// Tries to reach an unreachable member at the address that its hostname resolves to. The address is
+    /// confirmed when a pong arrives.
     pub fn try_resolved_address(&mut self, id: NodeId, address: Address, now: MonotonicTime) {
         if self.topology.member(id).is_some_and(|member| !member.is_linked()) {
             self.update_address(id, address, now);

@@ -9,8 +9,8 @@ use super::event::LinkId;
 use super::message::Message;
 use crate::topology::{Health, JoinStage, Member, MonotonicTime, OutboundLink};
 
-/// Interval between random pings, in milliseconds. Each goes to the least recently seen of a few random
-/// peers.
+/// Interval between random pings, in milliseconds. The node samples a few peers at random and pings the least
+/// recently seen peer.
 const RANDOM_PING_MS: u64 = 1_000;
 /// Number of random peers to choose from.
 const RANDOM_PING_CANDIDATES: usize = 5;

@@ -30,7 +30,7 @@ pub enum WakeReason {
     Removed,
 }
 
-/// A blocked client, present in the queue of each of its keys.
+/// A blocked client. It appears in the wait queue of every key that it is blocked on.
 pub struct BlockedClient {
     /// The request to retry, as a RESP array.
     pub request: Box<[u8]>,
@@ -49,12 +49,12 @@ pub struct BlockedClient {
 }
 
 impl BlockedClient {
-    /// Returns true if the client was served or has given up.
+    /// Returns true if the client has been served or is no longer waiting.
     pub fn is_done(&self) -> bool {
         self.wake.lock().as_ref().is_none_or(oneshot::Sender::is_closed)
     }
 
-    /// Wakes the client. Returns false if it was already served or has given up.
+    /// Wakes the client. Returns false if it has already been served or is no longer waiting.
     pub fn wake(&self, wake: WakeReason) -> bool {
         self.wake.lock().take().is_some_and(|sender| sender.send(wake).is_ok())
     }
@@ -96,7 +96,7 @@ impl BlockedClients {
         self.keys.get(key).into_iter().flatten().cloned().collect()
     }
 
-    /// Wakes clients blocked in a key's consumer groups when its value is removed.
+    /// Wakes the clients blocked on a key's consumer groups. Called when the key's value is removed.
     pub fn on_value_removed(&self, key: &[u8]) {
         if self.has(key) {
             for client in self.blocked_on(key).iter().filter(|client| client.in_group) {

@@ -1,9 +1,10 @@
 //! A hash table whose buckets are cache lines.
 //!
-//! With a million keys, every lookup misses the CPU cache, and the number of misses determines its cost. A
-//! line holds three entries and two hash bytes for each, so a lookup reads one line and, if the hash matches,
-//! the entry. (hashbrown stores hashes separately and reads one more line.) See docs/internals/benchmarks.md
-//! for GET at pipeline depth 64 with a million keys.
+//! With a million keys, every lookup misses the CPU cache, so its cost depends on the number of misses. Each
+//! cache line stores three entries and two bytes of each entry's hash. A lookup therefore reads one cache
+//! line, and reads the entry only if the hash matches. By comparison, hashbrown stores hashes separately and
+//! reads an extra cache line. See docs/internals/benchmarks.md for GET results with a million keys at
+//! pipeline depth 64.
 //!
 //! If an entry's cache line is full, the entry overflows into the next one. Each cache line counts its
 //! overflowed entries in `passed`, so lookups can stop early and removal needs no tombstones.
@@ -15,17 +16,18 @@ use super::entry::KeyEntry;
 /// Number of entries per cache line.
 const LANES: usize = 3;
 
-/// Maximum load factor, in sixths. Keeps most keys in the bucket they hash to.
+/// Maximum load factor, expressed as the numerator of N/6. At this load, most keys stay in the bucket they
+/// hash to.
 const FULL_SIXTHS: usize = 5;
 
-/// One cache line, 64 bytes.
+/// A single 64-byte cache line.
 #[repr(align(64))]
 struct Line {
-    /// The top bits of each entry's hash, never zero. Zero means vacant.
+    /// A nonzero tag taken from the top bits of each entry's hash, or zero for a vacant entry.
     tags: [u16; LANES],
     /// Number of entries that overflowed from this line to the next.
     passed: u32,
-    /// The entries, vacant where the tag is zero.
+    /// The entries. An entry is vacant if its tag is zero.
     entries: [KeyEntry; LANES],
 }
 
@@ -42,7 +44,7 @@ impl Line {
 /// A hash table of entries.
 #[derive(Default)]
 pub struct CacheLineTable {
-    /// The length is zero or a power of two.
+    /// The buckets. Their number is always zero or a power of two.
     lines: Box<[Line]>,
     len: usize,
 }
@@ -102,7 +104,7 @@ impl CacheLineTable {
         })
     }
 
-    /// Returns the position of the entry with this hash for which `is_it` is true.
+    /// Returns the position of the entry that has this hash and satisfies the predicate `is_it`.
     #[inline]
     pub fn find(&self, hash: u64, mut is_it: impl FnMut(&KeyEntry) -> bool) -> Option<usize> {
         if self.lines.is_empty() {
@@ -156,7 +158,7 @@ impl CacheLineTable {
         (line.tags[lane] != 0).then_some(&mut line.entries[lane])
     }
 
-    /// Inserts an entry whose key is not in the table. `hash_of` returns the hash of any entry.
+    /// Inserts an entry whose key is not yet in the table. `hash_of` computes an entry's hash.
     pub fn insert(&mut self, hash: u64, entry: KeyEntry, hash_of: impl Fn(&KeyEntry) -> u64) {
         if (self.len + 1) * 6 > self.positions() * FULL_SIXTHS {
             self.grow(&hash_of);
@@ -164,7 +166,7 @@ impl CacheLineTable {
         self.put(hash, entry);
     }
 
-    /// Removes the entry at a position. `hash_of` returns the hash of any entry.
+    /// Removes the entry at the given position. `hash_of` computes an entry's hash.
     pub fn remove(&mut self, position: usize, hash_of: impl Fn(&KeyEntry) -> u64) -> Option<KeyEntry> {
         let hash = hash_of(self.get(position)?);
         let (stands, mask) = (position / LANES, self.lines.len() - 1);

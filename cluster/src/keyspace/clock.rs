@@ -20,7 +20,7 @@ pub fn idle_since(idle_s: u64, now_ms: u64) -> u32 {
     lru(now_ms).wrapping_sub(idle_s.min(u64::from(MASK)) as u32) & MASK
 }
 
-/// Returns the seconds since an LRU clock was set, up to 194 days.
+/// Returns the number of seconds since an LRU clock was set. The clock's range is 194 days.
 pub fn idle_s(clock: u32, now_ms: u64) -> u32 {
     lru(now_ms).wrapping_sub(clock) & MASK
 }
@@ -35,7 +35,7 @@ pub struct Lfu {
 }
 
 impl Lfu {
-    /// Returns a clock's counter (0 to 255), after decay since the last access.
+    /// Returns the access counter (0 to 255) stored in a clock, adjusted for decay since the last access.
     pub fn frequency(&self, clock: u32, now_ms: u64) -> u32 {
         let elapsed = minutes(now_ms).wrapping_sub(clock >> 8) & 0xFFFF;
         let fallen = elapsed.checked_div(self.decay_min).unwrap_or(0);
@@ -55,7 +55,7 @@ impl Lfu {
         self.with_frequency(LFU_START as u8, now_ms)
     }
 
-    /// Returns the clock of a key with this counter.
+    /// Returns an access clock with the given frequency counter.
     pub fn with_frequency(&self, frequency: u8, now_ms: u64) -> u32 {
         minutes(now_ms) << 8 | u32::from(frequency)
     }

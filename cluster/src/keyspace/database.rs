@@ -1,8 +1,8 @@
 //! Numbered databases (`SELECT`). They all share the slot tables: keys outside database 0 are stored with a
 //! prefix.
 //!
-//! The prefix has a CRC-16 of 0 and contains no `{`, so a stored key hashes to the same slot as its name. The
-//! log, replication, migration, expiry and eviction need not know about databases.
+//! The prefix has a CRC-16 of 0 and contains no `{`, so it does not change the slot that a key hashes to. As
+//! a result, logging, replication, migration, expiry and eviction need no special handling for databases.
 
 use std::borrow::Cow;
 
@@ -11,7 +11,8 @@ use shared::slot::crc16;
 /// Marker bytes that start a prefix. Not valid UTF-8.
 const MARK: [u8; 4] = [0xff, 0xdb, 0xc0, 0xfe];
 
-/// Prefix length: the marker, a two-byte database number, a filler, and their CRC-16.
+/// Length of the prefix, which consists of the marker, a two-byte database number, padding, and a CRC-16 of
+/// those fields.
 pub const PREFIX_BYTES: usize = MARK.len() + 5;
 
 /// A database number.
@@ -30,7 +31,7 @@ impl Database {
         (number < Database::COUNT_MAX).then_some(Database(number as u16))
     }
 
-    /// Returns the number, as in `SELECT`.
+    /// Returns the database number, as used by `SELECT`.
     pub fn number(self) -> usize {
         self.0.into()
     }
@@ -77,8 +78,8 @@ impl Database {
     }
 }
 
-/// Returns true if a key starts with a prefix. The CRC is checked too, so that random keys in data
-/// directories predating databases stay in database 0.
+/// Returns true if a key starts with a database prefix. The CRC is also checked, so that random binary keys
+/// written before multiple databases were supported stay in database 0.
 #[inline]
 fn has_prefix(key: &[u8]) -> bool {
     key.first_chunk::<PREFIX_BYTES>().is_some_and(|prefix| prefix.starts_with(&MARK) && crc16(prefix) == 0)

@@ -18,7 +18,8 @@ impl Partition {
         keys.iter().map(AsRef::as_ref).filter_map(take).collect()
     }
 
-    /// Swaps the keys of two distinct databases within a slot. Returns true if either had any.
+    /// Swaps the keys of two distinct databases within a slot. Returns true if either database had keys in
+    /// the slot.
     pub fn swap_databases(&mut self, slot: Slot, one: Database, other: Database) -> bool {
         let taken = [(self.take_database(slot, one), other), (self.take_database(slot, other), one)];
         let had_keys = taken.iter().any(|(entries, _)| !entries.is_empty());

@@ -5,24 +5,24 @@ use super::database::Database;
 /// Key counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Size {
-    /// All keys.
+    /// Total number of keys.
     pub keys: usize,
     /// Keys with an expiry.
     pub volatile: usize,
 }
 
-/// Sizes of all databases except database 0. Its size is derived from the total, so tracking its keys costs
-/// only one comparison.
+/// Sizes of all databases except database 0. The size of database 0 is derived from the total, so tracking
+/// its keys costs only one comparison.
 #[derive(Default)]
 pub(super) struct DatabaseSizes {
-    /// Sorted, omitting empty databases.
+    /// A sorted list of the non-empty databases and their sizes.
     pub(super) others: Vec<(Database, Size)>,
     /// True if `others` has changed since it was published.
     pub(super) changed: bool,
 }
 
 impl DatabaseSizes {
-    /// Adjusts the size of a stored key's database.
+    /// Adjusts the key counts for the database that a stored key belongs to.
     #[inline]
     pub(super) fn add(&mut self, key: &[u8], keys: isize, volatile: isize) {
         let (database, _) = Database::split(key);
@@ -53,7 +53,7 @@ impl DatabaseSizes {
     }
 }
 
-/// Returns the sizes of all non-empty databases, deriving the first from `total` and `others`.
+/// Returns the sizes of all non-empty databases. The size of database 0 is derived from `total` and `others`.
 pub(super) fn all(total: Size, others: &[(Database, Size)]) -> impl Iterator<Item = (Database, Size)> {
     let first = others.iter().fold(total, |rest, (_, size)| Size {
         keys: rest.keys.saturating_sub(size.keys),

@@ -3,8 +3,8 @@
 //! A digest covers everything that is visible to clients or affects later writes: key, expiry and value. It
 //! is independent of the encoding, the order of hash fields or set members, and the access clock.
 //!
-//! We use our own hash function so that nodes built with different library versions agree. It does not resist
-//! deliberate collisions.
+//! We use a custom hash function so that nodes built with different library versions compute the same
+//! digests. It is not resistant to collision attacks.
 
 use super::entry::{KeyEntry, NEVER};
 use super::value::stream::StreamId;
@@ -18,8 +18,8 @@ pub fn digest(entry: &KeyEntry) -> u64 {
     content_digest(entry, mixer)
 }
 
-/// Returns a digest of the value and whether it has an expiry. The expiry itself is excluded, because it
-/// shifts by a few milliseconds when a key migrates.
+/// Returns a digest that covers the value and the presence of an expiry. The expiry time is excluded, because
+/// it shifts by a few milliseconds when a key migrates.
 pub fn value_digest(entry: &KeyEntry) -> u64 {
     let mut mixer = DigestHasher::new();
     mixer.word(u64::from(entry.expiry() == NEVER));
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn digest_covers_expiry_but_not_access_clock() {
+    fn digest_includes_expiry_but_not_access_clock() {
         let entry = |deadline, clock| digest(&KeyEntry::string(b"k", b"v", deadline, clock));
         assert_eq!(entry(NEVER, 1), entry(NEVER, 2));
         assert_ne!(entry(NEVER, 1), entry(5, 1));

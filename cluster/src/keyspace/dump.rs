@@ -29,7 +29,7 @@ pub fn dump(entry: &KeyEntry, out: &mut Vec<u8>) {
 ///
 /// # Errors
 ///
-/// The dump is empty, has an unknown type, or is corrupt. The error message gives the cause.
+/// Fails if the dump is empty, has an unknown type, or is corrupt. The error message explains the cause.
 pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<KeyEntry, String> {
     match dumped {
         [STRING, value @ ..] => Ok(KeyEntry::string(key, value, deadline, clock)),
@@ -70,7 +70,7 @@ pub fn write_restore_from_dump(key: &[u8], deadline: u64, dumped: Vec<u8>, out: 
     write::bulk(out, b"ABSTTL");
 }
 
-/// Appends the CRC-16 that RESTORE expects to a dump.
+/// Appends a CRC-16 checksum to a dump, as required by RESTORE.
 pub fn with_checksum(mut dumped: Vec<u8>) -> Vec<u8> {
     dumped.extend_from_slice(&shared::slot::crc16(&dumped).to_le_bytes());
     dumped

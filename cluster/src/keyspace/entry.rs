@@ -39,8 +39,8 @@ pub enum KeyEntry {
 pub struct Object {
     key: Box<[u8]>,
     deadline: u64,
-    /// The low [`CLOCK_BITS`] hold the access clock. The rest hold the last measured size in bytes, which is
-    /// included in the partition total.
+    /// The low [`CLOCK_BITS`] bits store the access clock. The remaining bits store the last measured size in
+    /// bytes, which is included in the partition total.
     clock_and_memory: u64,
     /// The value.
     pub value: Value,
@@ -79,7 +79,7 @@ impl KeyEntry {
         }
     }
 
-    /// Prefetches the memory behind the pointer: the key, and the value if it is short.
+    /// Prefetches the entry's heap allocation. This loads the key, and also the value if it is short.
     #[inline]
     pub(super) fn prefetch(&self) {
         match self {
@@ -100,7 +100,8 @@ impl KeyEntry {
         }
     }
 
-    /// Returns true if the key is live at `now_ms` (Unix milliseconds). A hash expires with its last field.
+    /// Returns true if the key has not expired at `now_ms` (Unix milliseconds). A hash expires when its last
+    /// field expires.
     pub fn is_alive(&self, now_ms: u64) -> bool {
         self.expiry() >= now_ms && self.as_hash().is_none_or(|hash| hash.latest_expiry() >= now_ms)
     }
@@ -164,8 +165,8 @@ impl KeyEntry {
         }
     }
 
-    /// Compresses a string of at least `from_bytes`, if worthwhile. Strings edited in place stay
-    /// uncompressed.
+    /// Compresses a string if it is at least `from_bytes` bytes long and compression saves enough space.
+    /// Strings edited in place stay uncompressed.
     #[inline]
     pub fn compress(&mut self, from_bytes: usize) {
         if let KeyEntry::Str(entry) = self
@@ -443,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn entry_size_is_two_words() {
+    fn entry_size_is_two_machine_words() {
         assert_eq!(size_of::<KeyEntry>(), 16);
         let entry = KeyEntry::string(&[b'k'; 16], &[b'v'; 100], NEVER, 0);
         assert_eq!(entry.memory(), 128);

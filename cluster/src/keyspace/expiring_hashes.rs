@@ -17,7 +17,8 @@ use super::value::Hash;
 pub(super) struct ExpiringHashes(BTreeSet<(u64, Slot, u64)>);
 
 impl ExpiringHashes {
-    /// Schedules an entry for its earliest field expiry, if any, but no earlier than `not_before`.
+    /// Schedules a check for when the entry's first field expires, but no earlier than `not_before`. Applies
+    /// only to entries with expiring fields.
     #[inline]
     pub(super) fn schedule(&mut self, slot: Slot, entry: &mut KeyEntry, hasher: KeyHasher, not_before: u64) {
         let Some((old, new)) = entry.as_hash_mut().and_then(|hash| hash.reschedule(not_before)) else {

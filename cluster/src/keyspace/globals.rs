@@ -145,7 +145,8 @@ impl Globals {
     ///
     /// # Errors
     ///
-    /// The entry is truncated or names an unknown global. Nothing is changed.
+    /// Fails if the entry is truncated or refers to an unknown global. The existing values are left
+    /// unchanged.
     pub(crate) fn restore(&self, entry: &[u8]) -> Result<(), String> {
         let (mut values, mut at) = ([&b""[..]; Global::ALL.len()], ENTRY.len());
         while at < entry.len() {

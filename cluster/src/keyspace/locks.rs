@@ -11,10 +11,11 @@ pub trait Partitions {
     fn partition(&mut self, index: usize) -> &mut Partition;
 }
 
-/// Locked partitions. They are locked in ascending order, except by scripts, whose keys are only known at run
-/// time. To prevent deadlock, nothing else holds multiple locks while a script does.
+/// A set of locked partitions. Partitions are locked in ascending order, except by scripts, whose keys are
+/// only known at run time. To prevent deadlock, no other operation can hold multiple locks at the same time
+/// as a script.
 pub enum PartitionLocks<'k> {
-    /// One partition. No command in a cluster needs more.
+    /// A single partition, which is all that a command needs in cluster mode.
     One(PartitionGuard<'k>),
     /// Several partitions, in ascending order. Only for multi-slot commands in standalone mode.
     Several(Vec<(usize, PartitionGuard<'k>)>, RwLockReadGuard<'k, ()>),
@@ -56,7 +57,7 @@ impl<'k> PartitionLocks<'k> {
         locks
     }
 
-    /// Locks one partition at a time, starting with none.
+    /// Locks partitions one at a time. No partition is locked initially.
     pub fn one_at_a_time(keyspace: &'k Keyspace) -> PartitionLocks<'k> {
         PartitionLocks::Walking(keyspace, None)
     }

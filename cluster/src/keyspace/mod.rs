@@ -79,7 +79,7 @@ struct Cell {
     stats: PartitionStats,
 }
 
-/// The key count up to which lookups mostly hit the CPU cache, assuming short values.
+/// Maximum number of keys for which most lookups still hit the CPU cache, assuming short values.
 const NEAR_KEYS_MAX: usize = 8_192;
 
 /// All keys on a node.
@@ -87,7 +87,8 @@ pub struct Keyspace {
     /// Values not associated with any slot.
     pub globals: globals::Globals,
     cells: Box<[Cell]>,
-    /// Held shared when locking several partitions in ascending order, and exclusively by scripts.
+    /// Acquired in shared mode to lock several partitions in ascending order, and in exclusive mode by
+    /// scripts.
     order: RwLock<()>,
     hasher: KeyHasher,
     large: AtomicBool,
@@ -115,7 +116,8 @@ impl Keyspace {
         }
     }
 
-    /// Returns true if lookups stall on memory, making prefetching worthwhile.
+    /// Returns true if the keyspace is large enough that lookups miss the CPU cache and benefit from
+    /// prefetching.
     #[inline]
     pub fn is_large(&self) -> bool {
         self.large.load(Ordering::Relaxed)
@@ -182,7 +184,7 @@ impl Keyspace {
         sums
     }
 
-    /// Returns the number of a database's keys in a slot, excluding those in transit.
+    /// Returns the number of keys in the given database and slot, excluding keys in transit.
     pub fn count_in_slot(&self, slot: Slot, database: Database) -> usize {
         let partition = self.lock(slot.partition());
         match partition.database_len(database) {
@@ -197,7 +199,7 @@ impl Keyspace {
         self.lock(slot.partition()).in_transit.iter().any(|key| Slot::for_key(key) == slot)
     }
 
-    /// Returns up to `limit` of a database's key names in a slot, excluding those in transit.
+    /// Returns up to `limit` key names from the given database and slot, excluding keys in transit.
     pub fn keys_in_slot(&self, slot: Slot, database: Database, limit: usize) -> Vec<Box<[u8]>> {
         let partition = self.lock(slot.partition());
         names_in_slot(&partition, slot, database).take(limit).map(Box::from).collect()

@@ -21,7 +21,8 @@ use super::wheel::{ExpiringKey, TimingWheel};
 /// Slots per partition.
 const SLOTS_PER_PARTITION: usize = SLOTS / PARTITIONS;
 
-/// The tables for 64 adjacent slots. All key changes go through its methods, to keep the totals accurate.
+/// The tables for 64 adjacent slots. All key changes go through this type's methods, which keep the totals
+/// accurate.
 pub struct Partition {
     tables: Box<[SlotTable]>,
     hasher: KeyHasher,
@@ -277,8 +278,8 @@ impl Partition {
         });
     }
 
-    /// Finds up to about `limit` expired keys and their slots, without removing them. Returns true if there
-    /// may be more. `index` is this partition's index.
+    /// Finds expired keys and their slots without removing them, stopping after about `limit` keys. Returns
+    /// true if there may be more. `index` is this partition's index.
     pub fn expired_keys(
         &mut self,
         index: usize,
@@ -485,7 +486,7 @@ impl Partition {
     }
 }
 
-/// Returns true if a wheel entry matches the key's current expiry.
+/// Returns true if a timer wheel entry matches the key's current expiry time.
 fn matches_expiry(entry: &KeyEntry, key: &ExpiringKey) -> bool {
     entry.expiry() != NEVER && ExpiringKey::new(key.hash, key.slot_index(), entry.expiry()) == *key
 }
@@ -505,7 +506,7 @@ pub struct PartitionStats {
     sieve: [AtomicUsize; 2],
     /// Sizes of all databases except the first. Updated together with `keys` and `volatile`.
     others: Mutex<Vec<(Database, Size)>>,
-    /// The key and read counts of [`TrackedSize`].
+    /// The number of tracked keys and tracked reads (see [`TrackedSize`]).
     tracked: [AtomicUsize; 2],
 }
 

@@ -19,7 +19,7 @@ pub const UNVISITED: u32 = 0;
 /// Size of a queue item in bytes.
 pub const TICKET_BYTES: usize = size_of::<Ticket>();
 
-/// Number of stale queue items tolerated before sweeping.
+/// Number of stale items the queue can accumulate before it is swept.
 const SLACK: usize = 64;
 
 /// A key's item in the queue.
@@ -78,7 +78,7 @@ mod tests {
     use crate::keyspace::entry::{KeyEntry, NEVER};
     use crate::keyspace::{KeyHasher, Partition};
 
-    /// A key's slot and name. All keys share one slot.
+    /// Returns a key's slot and name. All keys share one slot.
     fn name(key: u8) -> (Slot, [u8; 4]) {
         (Slot::for_key(b"t"), [b'{', b't', b'}', key])
     }

@@ -1,4 +1,4 @@
-//! The keys of one slot.
+//! Storage for the keys in a single hash slot.
 //!
 //! Most slots have few keys and use a single table. Beyond [`LEAF_ENTRIES_MAX`], a slot is split into leaves
 //! by hash bits (extendible hashing). An insertion therefore never moves more than one leaf, however many
@@ -36,7 +36,7 @@ pub struct EntryPosition {
     index: usize,
 }
 
-/// The keys of one slot.
+/// A table of the keys in a single hash slot.
 pub struct SlotTable(TableLayout);
 
 enum TableLayout {
@@ -45,7 +45,7 @@ enum TableLayout {
 }
 
 struct Directory {
-    /// The top `depth` bits of a scan position index its leaf.
+    /// The number of high bits (`depth`) of a scan position that are used to select a leaf.
     depth: u32,
     index: Vec<u32>,
     leaves: Vec<Leaf>,
@@ -155,8 +155,8 @@ impl SlotTable {
         (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).flat_map(CacheLineTable::iter)
     }
 
-    /// Returns one leaf's entries in scan order, starting at `from`, which also selects the leaf. Also
-    /// returns where the next leaf starts, or `None` after the last.
+    /// Returns the entries of the leaf that contains `from`, in scan order and starting at that position.
+    /// Also returns the start position of the next leaf, or `None` if this is the last leaf.
     pub fn scan(&self, from: u64, hasher: KeyHasher) -> (Vec<(u64, &KeyEntry)>, Option<u64>) {
         let (table, next) = match &self.0 {
             TableLayout::One(table) => (table, None),
@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn scan_visits_every_stable_key_despite_churn() {
+    fn scan_visits_every_existing_key_while_the_table_grows() {
         let hasher = KeyHasher::new(7);
         let mut table = filled_table(hasher, 1_000);
         let (mut from, mut met, mut more) = (0, BTreeSet::new(), 1_000);

@@ -1,4 +1,4 @@
-//! CLIENT TRACKING: a partition's keys that may be in client-side caches.
+//! Tracks which of a partition's keys may be in client-side caches (CLIENT TRACKING).
 //!
 //! A client is notified once, on the next change to a key it has read. Spurious invalidations are always
 //! allowed, so the node can stop tracking a key at any time by invalidating it. With BCAST, a client is
@@ -15,13 +15,13 @@ use shared::slot::Slot;
 
 use super::database::Database;
 
-/// For the table's size accounting, a key counts as one extra tracked read per this many bytes.
+/// Number of key bytes that count as one extra tracked read when calculating the table's size.
 const BYTES_PER_READ: usize = 128;
 
 /// Writer ID for changes not made by a client. Client IDs start at 1.
 pub const NO_CLIENT: u64 = 0;
 
-/// A caching client. Its methods are called under a partition lock and must not block.
+/// A client that uses client-side caching. Its methods are called under a partition lock and must not block.
 pub trait Tracker: Send + Sync {
     /// Sends an invalidation for these sorted keys. `None` means all keys.
     fn invalidate(&self, names: Option<&[&[u8]]>);
@@ -33,12 +33,12 @@ pub trait Tracker: Send + Sync {
     fn covers(&self, name: &[u8]) -> bool;
 }
 
-/// All caching clients on a node.
+/// All clients on a node that use client-side caching.
 #[derive(Default)]
 pub struct Trackers(Mutex<Vec<Weak<dyn Tracker>>>);
 
 impl Trackers {
-    /// Registers a client until it is dropped.
+    /// Registers a client, which stays registered until it is dropped.
     pub fn add(&self, tracker: Weak<dyn Tracker>) {
         let mut all = self.0.lock();
         if all.len() == all.capacity() {
@@ -99,7 +99,7 @@ impl TrackingTable {
         readers.push(tracker);
     }
 
-    /// Registers a BCAST client until it is dropped.
+    /// Registers a BCAST client, which stays registered until it is dropped.
     pub fn broadcast_to(&mut self, tracker: Weak<dyn Tracker>) {
         self.broadcasts.push(Broadcast { tracker, names: BTreeSet::new() });
         self.unsettled = true;
@@ -153,8 +153,8 @@ impl TrackingTable {
         self.unsettled = true;
     }
 
-    /// Clears all keys without notifying clients. [`Trackers::invalidate_all`] must follow under the same
-    /// lock.
+    /// Clears all keys without notifying clients. The caller must call [`Trackers::invalidate_all`] before
+    /// releasing the lock.
     pub fn clear(&mut self) {
         self.slots.clear();
         self.broadcasts.iter_mut().for_each(|broadcast| broadcast.names.clear());

@@ -3,8 +3,8 @@
 //! The wheel has six levels of 64 buckets; a level-*l* bucket spans 64^*l* ticks. A key is placed in the
 //! bucket for its expiry time, cascades down at most five times, and fires within one tick of expiring.
 //!
-//! Removing a key or changing its expiry leaves the old entry behind, so callers must check fired entries
-//! against the key. [`TimingWheel::sweep`] drops stale entries once they are the majority.
+//! Removing a key or changing its expiry leaves the old entry in the wheel, so callers must check each fired
+//! entry against the key. [`TimingWheel::sweep`] drops stale entries once they outnumber live entries.
 
 /// Tick length in milliseconds, which is also the maximum delay before an expired key is reported.
 pub const TICK_MS: u64 = 8;
@@ -13,10 +13,10 @@ const LEVELS: usize = 6;
 const BUCKETS: u64 = 64;
 const BUCKET_BITS: u32 = 6;
 
-/// Number of stale entries tolerated before sweeping.
+/// Number of stale entries the wheel can accumulate before it is swept.
 const STALE_MIN: usize = 1_024;
 
-/// Bits of [`ExpiringKey::packed`] for the slot within the partition.
+/// Number of bits in [`ExpiringKey::packed`] that store the slot's index within the partition.
 const SLOT_BITS: u32 = 6;
 
 /// A key with an expiry, identified by its hash.
@@ -107,7 +107,7 @@ impl TimingWheel {
         false
     }
 
-    /// Removes stale entries if they are the majority. `volatile` is the number of keys with an expiry.
+    /// Removes stale entries if they outnumber live entries. `volatile` is the number of keys with an expiry.
     pub fn sweep(&mut self, volatile: usize, live: impl Fn(&ExpiringKey) -> bool) {
         if self.len <= 2 * volatile + STALE_MIN {
             return;
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn sweeps_when_most_entries_are_stale() {
+    fn sweep_runs_only_when_most_entries_are_stale() {
         let mut wheel = TimingWheel::new(0);
         (0..10_000).for_each(|hash| wheel.insert(ExpiringKey::new(hash, 0, 1_000_000 + hash)));
         wheel.sweep(5_000, |_| false);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn limit_defers_remaining_keys_to_next_call() {
+    fn keys_over_the_limit_are_deferred_to_the_next_call() {
         let mut wheel = TimingWheel::new(0);
         (0..1_000).for_each(|hash| wheel.insert(ExpiringKey::new(hash, 0, hash)));
         let mut out = Vec::new();

@@ -28,7 +28,7 @@ pub fn log_dir(config: &Config) -> PathBuf {
 ///
 /// # Errors
 ///
-/// The journal is damaged and no other node has the data, or file I/O fails.
+/// Fails if the journal is damaged and no other node has the data, or if an I/O error occurs.
 pub fn auto_repair(config: &Config, has_copy: bool) -> Result<Vec<usize>, persistence::Error> {
     let remedy = if has_copy { RepairMode::Receive } else { RepairMode::Lossless };
     let RepairReport { notes, left } = persistence::repair(&log_dir(config), remedy)?;

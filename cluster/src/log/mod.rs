@@ -49,8 +49,8 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// The directory is in use, file I/O fails, a file is corrupt or has an unknown version, or an entry
-    /// cannot be replayed.
+    /// Fails if the directory is in use, an I/O error occurs, a file is corrupt or has an unknown version, or
+    /// an entry cannot be replayed.
     pub fn open(
         config: &Config,
         damaged: Vec<usize>,
@@ -87,12 +87,12 @@ impl Log {
         Ok(log)
     }
 
-    /// Appends encoded commands to a slot's log. Called under the partition lock, so log order matches
-    /// execution order.
+    /// Appends encoded commands to a slot's log. This is called under the partition lock, so the log order
+    /// matches the execution order.
     ///
     /// # Errors
     ///
-    /// [`CommandError::Misconfigured`] if the store rejects the write, e.g. after a disk failure.
+    /// Returns [`CommandError::Misconfigured`] if the store rejects the write, e.g. after a disk failure.
     #[inline]
     pub fn append(&self, slot: Slot, effects: &[u8]) -> Result<Option<AppendOutcome>, CommandError> {
         #[cfg(feature = "sim")]
@@ -113,7 +113,7 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Misconfigured`] if the store rejects the write, e.g. after a disk failure.
+    /// Returns [`CommandError::Misconfigured`] if the store rejects the write, e.g. after a disk failure.
     pub fn append_atomic<'e>(
         &self,
         effects: impl Iterator<Item = (Slot, &'e [u8])>,
@@ -124,7 +124,7 @@ impl Log {
             .transpose()
     }
 
-    /// Injected bug: the reply is sent just before the write is logged.
+    /// Injects a bug that sends the reply just before the write is logged.
     #[cfg(feature = "sim")]
     fn append_later(&self, slot: Slot, effects: &[u8]) -> Option<AppendOutcome> {
         let (store, effects) = (self.store.clone()?, effects.to_owned());
@@ -140,7 +140,7 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Misconfigured`] if an earlier failure has stopped the store.
+    /// Returns [`CommandError::Misconfigured`] if an earlier failure has stopped the store.
     #[inline]
     pub fn check(&self) -> Result<(), CommandError> {
         match &self.store {
@@ -201,7 +201,7 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Misconfigured`] if the store fails first.
+    /// Returns [`CommandError::Misconfigured`] if the store fails before the generation reaches the disk.
     pub async fn wait_durable(&self, generation: Generation) -> Result<(), CommandError> {
         match &self.store {
             None => Ok(()),
@@ -245,8 +245,8 @@ impl Log {
         self.intake[range].lock()
     }
 
-    /// Returns the replication offset: the sum of all ranges' log end offsets. Records from a primary only
-    /// count once applied to the keyspace.
+    /// Returns the replication offset, which is the sum of the log end offsets of all ranges. Records from a
+    /// primary are counted only after they have been applied to the keyspace.
     pub fn offset(&self) -> u64 {
         let ends = self.store().map_or(0, |store| store.ends().iter().sum());
         ends.min(self.applied_up_to.load(Ordering::SeqCst))
@@ -294,11 +294,11 @@ impl Log {
         }
     }
 
-    /// Makes everything durable and closes the store.
+    /// Flushes all data to disk and closes the store.
     ///
     /// # Errors
     ///
-    /// The final write or fsync fails, or the store has already failed.
+    /// Fails if the final write or fsync is unsuccessful, or if the store has already failed.
     pub fn close(&self) -> Result<(), persistence::Error> {
         self.store.as_ref().map_or(Ok(()), Store::close)
     }

@@ -6,7 +6,7 @@
 //!
 //! A base file entry consists of:
 //!
-//! - the expiry (8 bytes, little-endian, all ones for none)
+//! - the expiry time (8 bytes, little-endian, with all bits set if the key does not expire)
 //! - the key length (4 bytes, little-endian)
 //! - the key
 //! - the value in [`dump`] format
@@ -31,7 +31,7 @@ use crate::keyspace::globals::{self, Global};
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
 use crate::pubsub::PubSub;
 
-/// A stored key can be longer than any client argument.
+/// Request limits for replay, where a stored key can be longer than any client argument.
 const BOUNDS: RequestLimits =
     RequestLimits { bulk_bytes_max: BULK_BYTES_MAX + PREFIX_BYTES, ..RequestLimits::AUTHENTICATED };
 
@@ -66,9 +66,9 @@ pub fn write_restore_effect(entry: &[u8], out: &mut Vec<u8>) -> Option<()> {
 pub struct KeyspaceReplay<'k> {
     /// The keyspace to fill.
     pub keyspace: &'k Keyspace,
-    /// Pub/sub for the handlers. It has no subscribers yet.
+    /// The pub/sub state passed to command handlers. It has no subscribers yet.
     pub pubsub: &'k PubSub,
-    /// Clock for the handlers, and for the access clock of new entries.
+    /// The clock used by command handlers and for setting the access time of new entries.
     pub clock: Clock,
 }
 
@@ -95,7 +95,7 @@ impl KeyspaceReplay<'_> {
     ///
     /// # Errors
     ///
-    /// The entry is truncated or its value is corrupt. The error message gives the cause.
+    /// Fails if the entry is truncated or its value is corrupt. The error message gives the cause.
     pub fn restore_entry(&self, entry: &[u8]) -> Result<KeyEntry, String> {
         let (deadline, key, dumped) = parse_base_entry(entry).ok_or("an entry is truncated")?;
         let mut entry = dump::restore(key, dumped, deadline, self.clock.new_key())?;
@@ -107,8 +107,8 @@ impl KeyspaceReplay<'_> {
     ///
     /// # Errors
     ///
-    /// The record is not a sequence of complete requests, or a request cannot be executed. Earlier requests
-    /// are not rolled back.
+    /// Fails if the record is not a sequence of complete requests, or a request cannot be executed. Earlier
+    /// requests are not rolled back.
     pub fn apply_effect_locked(
         &self,
         locks: &mut PartitionLocks<'_>,

@@ -22,7 +22,7 @@ pub struct MachineArgs {
     pub name: String,
     /// The first node of each machine listed in the invitation.
     pub seeds: Vec<Address>,
-    /// Parent of the per-node directories.
+    /// The directory that contains each node's subdirectory.
     pub dir: PathBuf,
     /// Per-node settings.
     pub settings: Vec<RawSettings>,
@@ -32,7 +32,7 @@ impl MachineArgs {
     /// Parses the arguments after `machine`.
     ///
     /// # Errors
-    /// A user-facing error message.
+    /// Returns a user-facing error message if the arguments are invalid.
     pub fn parse(mut words: impl Iterator<Item = String>) -> Result<MachineArgs, String> {
         let file = words.next().ok_or(USAGE)?;
         let (mut name, mut port, mut dir, mut seeds) = (None, None, None, Vec::new());

@@ -1,4 +1,4 @@
-//! Bootstraps a cluster or joins this machine's nodes to one.
+//! Bootstraps a new cluster or adds this machine's nodes to an existing cluster.
 
 use std::net::IpAddr;
 

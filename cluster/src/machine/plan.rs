@@ -1,5 +1,5 @@
-//! Computes the next step toward the target layout. A pure function of gossip state, so all machines arrive
-//! at the same step.
+//! Computes the next step toward the target layout. The result depends only on gossip state, so all machines
+//! arrive at the same step.
 //!
 //! On each machine that stays in the cluster, one node is the designated primary (`keepers`), whether or not
 //! it has been promoted yet. The machine's other node is reserved for use as a replica. With fewer than three

@@ -21,10 +21,10 @@ use crate::topology::{Member, Topology};
 /// Cluster polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// How long the cluster must be stable before a step; also the retry interval.
+/// How long the cluster must be stable before a step is executed. Also used as the retry interval.
 const STEADY_FOR: Duration = Duration::from_millis(500);
 
-/// Slots per migration. Limits the work lost when one fails.
+/// Number of slots moved per migration. Limits the amount of work lost if a migration fails.
 const SLOTS_AT_ONCE: usize = 2_048;
 
 /// Reconciles the cluster layout while this machine is a member.
@@ -186,7 +186,7 @@ fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
     if is_spare { Ok(()) } else { Err("waiting for a replica to sync".into()) }
 }
 
-/// True if this node, or its primary, neither owns nor is importing slots.
+/// Returns true if this node (or its primary, if it is a replica) owns no slots and is not importing any.
 fn is_empty_shard(topology: &Topology, primary: &Member) -> bool {
     primary.is_primary()
         && primary.slots().is_empty()

@@ -1,9 +1,9 @@
 //! Busy polling: after serving requests, a worker polls its sockets a few times before sleeping.
 //!
-//! Waking a sleeping thread costs the sender more than the send itself, so a faster worker sleeps more often
-//! and makes each request more expensive for clients. With 50 clients at pipeline 1 on two cores,
-//! redis-benchmark reached 0.95–0.98x the throughput of redis-server. With 40 polls it reached 1.03–1.07x, at
-//! a cost of 10% of the CPU time per request.
+//! Waking a sleeping thread costs the sender more than the send itself. A faster worker sleeps more often,
+//! which makes each request more expensive for clients. With 50 clients at pipeline depth 1 on two cores,
+//! redis-benchmark measured 0.95–0.98x the throughput of redis-server. With 40 polls, it measured 1.03–1.07x,
+//! at a cost of 10% of the CPU time per request.
 //!
 //! A worker backs off when polling finds no requests, because with a single client the next request arrives
 //! after polling has ended. This reduced CPU time per GET at pipeline depth 1 from 38.5 to 18.5 µs with one
@@ -16,9 +16,10 @@ use std::task::{Poll, Waker};
 
 use tokio::task::yield_now;
 
-/// Maximum number of polls. Each is a non-blocking `epoll_wait`, so together they take about ten
-/// microseconds. 40 polls did not improve throughput with 50 clients (1.01x, medians of 16 interleaved
-/// rounds) but used 1.1x the CPU time, and 1.4x with one client sending back-to-back requests.
+/// Maximum number of polls. Each poll is a non-blocking `epoll_wait`, so together they take about ten
+/// microseconds. Raising the limit to 40 did not improve throughput with 50 clients (1.01x, medians of 16
+/// interleaved rounds) but used 1.1x the CPU time. With one client sending back-to-back requests, it used
+/// 1.4x the CPU time.
 const CHECKS_MAX: u32 = 12;
 
 /// Number of misses after which a worker retries with the full poll budget. Until then, a worker whose polls
@@ -99,7 +100,7 @@ pub(crate) async fn run() {
 mod tests {
     use super::*;
 
-    /// Counts the polls after serving a connection when nothing else arrives.
+    /// Counts how many times a worker polls after serving a connection if no further requests arrive.
     fn count_empty_polls(budget: &mut PollBudget) -> u32 {
         let mut busy = true;
         let mut checks = 0;

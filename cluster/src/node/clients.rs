@@ -52,7 +52,7 @@ pub struct ClientInfo {
     pub tracks: AtomicBool,
     /// ID of the client that this client's tracking messages are redirected to, or 0 if there is no redirect.
     pub redirect: AtomicU64,
-    /// True if the redirect target was gone when a message was sent.
+    /// True if the redirect target had already disconnected when a message was sent.
     pub redirect_is_broken: AtomicBool,
     /// Number of BCAST prefixes.
     pub prefixes: AtomicUsize,
@@ -61,7 +61,8 @@ pub struct ClientInfo {
     /// The channel used by CLIENT UNBLOCK, set while the client is blocked on keys. Sending true makes the
     /// blocked command return an error.
     pub unblock: Mutex<Option<oneshot::Sender<bool>>>,
-    /// True while blocked on something other than keys: replicas, the disk, another node, or a pause.
+    /// True while the client is blocked on something other than keys: replicas, the disk, another node, or a
+    /// pause.
     pub waits: AtomicBool,
     /// True if the client is in MONITOR mode.
     pub monitors: AtomicBool,
@@ -83,7 +84,7 @@ pub struct ClientInfo {
     pub queued_bytes: AtomicUsize,
     /// Number of watched keys.
     pub watched: AtomicUsize,
-    /// Number of requests queued after MULTI; -1 without MULTI.
+    /// Number of requests queued since MULTI, or -1 if no transaction is open.
     pub queued: AtomicI64,
     /// Subscription counts for channels, patterns and sharded channels.
     pub listens: [AtomicUsize; 3],
@@ -104,7 +105,7 @@ impl ClientInfo {
         self.unix_socket.get().map_or_else(|| self.peer.to_string(), |path| format!("{path}:0"))
     }
 
-    /// The local address, in the same format.
+    /// The local address as shown by CLIENT LIST.
     pub fn local_address(&self) -> String {
         self.unix_socket.get().map_or_else(|| self.local.to_string(), |path| format!("{path}:0"))
     }
@@ -140,7 +141,7 @@ impl ClientInfo {
 /// A pause requested with CLIENT PAUSE.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientPause {
-    /// When the pause ends, unless lifted earlier.
+    /// The time at which the pause ends, unless it is lifted earlier.
     pub until: Instant,
     /// True if reads are paused too.
     pub all: bool,
@@ -240,12 +241,12 @@ impl Clients {
         self.by_id.get(&id).map(|client| Arc::clone(&client))
     }
 
-    /// Number of entries.
+    /// Returns the number of clients.
     pub fn len(&self) -> usize {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// True if there are no entries.
+    /// Returns true if there are no entries.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -257,8 +258,8 @@ impl Clients {
         all
     }
 
-    /// Pauses commands until the given time. If already paused, the later end time wins, and reads are paused
-    /// if either pause covers them.
+    /// Pauses commands until the given time. If a pause is already active, the later end time is used, and
+    /// reads are paused if either pause includes them.
     pub fn pause(&self, until: Instant, all: bool) {
         self.pause.send_modify(|pause| {
             let old = pause.filter(|old| old.until > Instant::now());

@@ -23,7 +23,7 @@ pub struct CommandLogEntry {
     pub id: u64,
     /// When the command ran, in Unix seconds.
     pub at_s: u64,
-    /// Duration in microseconds, or request or reply size in bytes.
+    /// The measured value: either a duration in microseconds or the size of the request or reply in bytes.
     pub measure: u64,
     /// The arguments, truncated and with passwords redacted.
     pub words: Vec<Vec<u8>>,
@@ -44,7 +44,7 @@ pub struct CommandLogs {
     pub large_reply: CommandLog,
 }
 
-/// The most recent commands to exceed a threshold.
+/// A log of the most recent commands that exceeded a threshold.
 #[derive(Default)]
 pub struct CommandLog {
     /// The next ID and the entries, newest first.
@@ -98,7 +98,7 @@ impl CommandLog {
         self.inner.lock().1.len()
     }
 
-    /// True if there are no entries.
+    /// Returns true if there are no entries.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

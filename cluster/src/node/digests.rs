@@ -1,4 +1,4 @@
-//! Results of comparing a replica with its primary, and the ranges to repair.
+//! Tracks the results of comparing a replica with its primary, including which ranges need repair.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -12,13 +12,13 @@ const REPAIR_EVERY: Duration = Duration::from_secs(60);
 /// Comparison statistics and pending range repairs.
 #[derive(Debug, Default)]
 pub struct Digests {
-    /// Digests sent to replicas.
+    /// Number of digests sent to replicas.
     pub sent: AtomicU64,
     /// Number of digests from the primary that were checked against local data.
     pub checked: AtomicU64,
-    /// Comparisons that found a mismatch.
+    /// Number of comparisons that found a mismatch.
     pub differed: AtomicU64,
-    /// Ranges resynced after a mismatch.
+    /// Number of ranges resynced after a mismatch.
     pub repaired: AtomicU64,
     repairs: Mutex<[Repair; RANGES]>,
 }
@@ -33,7 +33,8 @@ struct Repair {
 }
 
 impl Digests {
-    /// Records that a range differs from the primary's. Returns true if it should be resynced now.
+    /// Records that a range differs from the primary's copy. Returns true if the range should be resynced
+    /// now.
     pub(crate) fn record_mismatch(&self, range: usize, now: Instant) -> bool {
         self.differed.fetch_add(1, Ordering::Relaxed);
         let mut repairs = self.repairs.lock();

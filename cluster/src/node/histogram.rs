@@ -1,13 +1,13 @@
 //! Duration histograms for `/metrics`.
 //!
-//! prometheus-client's histogram takes a lock and records one duration at a time. This one lets workers
-//! record whole command batches.
+//! The histogram in prometheus-client takes a lock and records one duration at a time. This implementation
+//! lets workers record a whole batch of commands at once.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rustidocs_runtime::time::Duration;
 
-/// Bucket upper bounds in microseconds. An extra bucket holds anything longer.
+/// Bucket upper bounds in microseconds. Longer durations are counted in an overflow bucket.
 const BOUNDS_US: [u64; 14] =
     [5, 10, 50, 100, 500, 1_000, 2_500, 5_000, 10_000, 50_000, 100_000, 500_000, 1_000_000, 5_000_000];
 
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn batches_are_bucketed_by_their_mean() {
+    fn batch_is_recorded_in_the_bucket_for_its_mean_duration() {
         let histogram = Histogram::default();
         histogram.observe(100, Duration::from_millis(1));
         histogram.observe(1, Duration::from_secs(6));

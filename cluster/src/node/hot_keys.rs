@@ -1,8 +1,8 @@
 //! Hot keys: the most accessed keys over the last few seconds (`HOTKEYS LIST`).
 //!
-//! One in `hotkeys-sample-ratio` commands is sampled into a fixed-size table using the Misra-Gries algorithm
-//! ("Finding repeated elements", 1982). It never overcounts, and undercounts by at most the sample count
-//! divided by the table size.
+//! One in every `hotkeys-sample-ratio` commands is sampled into a fixed-size table using the Misra-Gries
+//! algorithm ("Finding repeated elements", 1982). The algorithm never overcounts, and undercounts by at most
+//! the sample count divided by the table size.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

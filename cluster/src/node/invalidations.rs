@@ -21,7 +21,7 @@ pub struct Invalidation {
     pub pattern: Vec<u8>,
     /// Address of the client that started the invalidation.
     pub peer: SocketAddr,
-    /// The local address that client connected to.
+    /// The local address that the client connected to.
     pub local: SocketAddr,
     /// Progress so far.
     pub progress: Mutex<InvalidationProgress>,
@@ -36,7 +36,7 @@ pub struct InvalidationProgress {
     pub slots: usize,
     /// Number of keys scanned.
     pub scanned: u64,
-    /// Number of keys deleted, excluding steps whose reply was lost.
+    /// Number of keys deleted, not counting deletions whose reply was lost.
     pub deleted: u64,
     /// The error that stalled or aborted the invalidation.
     pub error: Option<String>,
@@ -45,7 +45,7 @@ pub struct InvalidationProgress {
 /// The state of an invalidation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum InvalidationState {
-    /// Queued behind an earlier invalidation.
+    /// The invalidation is waiting for an earlier one to finish.
     #[default]
     Waiting,
     /// Deleting keys.
@@ -76,7 +76,7 @@ impl InvalidationState {
 }
 
 impl Invalidation {
-    /// Sets the state unless the invalidation has finished. Returns true if it changed.
+    /// Sets the state unless the invalidation has finished. Returns true if the state changed.
     pub fn transition_to(&self, state: InvalidationState) -> bool {
         let mut progress = self.progress.lock();
         let changes = !progress.state.is_finished();
@@ -100,7 +100,7 @@ pub struct Invalidations {
 }
 
 impl Invalidations {
-    /// Queues an invalidation and returns its ID, or `None` if too many are unfinished.
+    /// Queues an invalidation and returns its ID, or `None` if too many invalidations are already pending.
     pub fn add(
         &self,
         database: Database,
@@ -131,8 +131,8 @@ impl Invalidations {
         self.all.lock().iter().find(|one| one.id.as_bytes() == id).cloned()
     }
 
-    /// Waits for an unfinished invalidation, then marks the oldest as running and returns it. Only one task
-    /// calls this.
+    /// Waits until an invalidation is pending, then marks the oldest one as running and returns it. This is
+    /// only called from a single task.
     pub async fn next(&self) -> Arc<Invalidation> {
         loop {
             let next =

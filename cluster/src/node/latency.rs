@@ -18,7 +18,7 @@ const DURATION_NS_MAX: u64 = (1 << 40) - 1;
 /// Maximum number of spikes retained per event, as in Redis.
 const SPIKES_MAX: usize = 160;
 
-/// A histogram whose buckets widen with the duration. Workers update it without locking.
+/// A histogram that uses wider buckets for longer durations. Workers update it without locking.
 pub struct Distribution(Box<[AtomicU64]>);
 
 impl Default for Distribution {
@@ -40,7 +40,7 @@ fn upper_bound_ns(bucket: usize) -> u64 {
 }
 
 impl Distribution {
-    /// Records `count` events of `each_ns` nanoseconds each.
+    /// Records `count` events, each lasting `each_ns` nanoseconds.
     #[inline]
     pub fn add(&self, count: u64, each_ns: u64) {
         self.0[bucket(each_ns.min(DURATION_NS_MAX))].fetch_add(count, Ordering::Relaxed);
@@ -138,7 +138,7 @@ impl LatencyMonitor {
         self.0.lock().clone()
     }
 
-    /// Clears the events selected by `is_chosen` and returns their count.
+    /// Clears the events selected by `is_chosen` and returns the number of events cleared.
     pub fn reset(&self, is_chosen: impl Fn(&str) -> bool) -> usize {
         let mut events = self.0.lock();
         let before = events.len();

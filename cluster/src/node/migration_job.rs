@@ -107,7 +107,7 @@ struct Progress {
 pub struct MigrationStatus {
     /// The current state.
     pub state: MigrationState,
-    /// The error message, or empty.
+    /// The error message, or an empty string if there is none.
     pub message: String,
     /// When progress was last made, in Unix milliseconds.
     pub updated_ms: u64,
@@ -162,7 +162,7 @@ impl MigrationJob {
         self.set_state_with_message(state, String::new());
     }
 
-    /// Sets the state along with a reason.
+    /// Sets the state and records the reason for the change.
     pub(crate) fn set_state_with_message(&self, state: MigrationState, message: String) {
         let mut progress = self.progress.lock();
         (progress.state, progress.message, progress.updated_ms) = (state, message, time::now_ms());

@@ -17,7 +17,7 @@ use crate::engine::ClaimRequest;
 use crate::keyspace::Keyspace;
 use crate::topology::TransferId;
 
-/// Retry interval for asking a slot's old owner to release it, since the first request may be lost.
+/// How often to resend a release request to a slot's previous owner, in case the first request was lost.
 pub(crate) const ASK_EVERY: Duration = Duration::from_millis(200);
 
 /// Age at which an unanswered claim request is dropped.
@@ -50,7 +50,7 @@ impl Default for ImportingBits {
     }
 }
 
-/// This node is involved in too many migrations.
+/// The error returned when this node is already involved in too many migrations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("Too many slot migrations at once")]
 pub struct MigrationLimitError;
@@ -59,7 +59,7 @@ impl SlotMigrations {
     /// Adds migrations atomically. Exports start one at a time.
     ///
     /// # Errors
-    /// There are too many migrations.
+    /// Fails if there are too many migrations.
     pub fn add(&self, new: Vec<Arc<MigrationJob>>) -> Result<(), MigrationLimitError> {
         let mut jobs = self.jobs.lock();
         let active = jobs.iter().filter(|job| job.state().is_active()).count();

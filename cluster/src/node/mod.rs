@@ -1,19 +1,19 @@
-//! Node state and counters. This module runs no tasks; higher layers operate on it.
+//! Node state and counters. This module does not run any tasks itself; the state is used by higher layers.
 //!
 //! # Layout
 //!
-//! - [`role`]: primary or replica. [`replicas`]: replica links and acknowledgments. [`send_progress`]: send
-//!   progress.
-//!   [`digests`]: results of comparisons with the primary.
+//! - [`role`]: whether the node is a primary or a replica. [`replicas`]: replica links and acknowledgments.
+//!   [`send_progress`]: tracks which writes have been sent to replicas. [`digests`]: results of comparisons
+//!   with the primary.
 //! - [`migrations`]: slot migrations. [`migration_job`]: one migration, as reported by `CLUSTER
 //!   GETSLOTMIGRATIONS`.
-//! - [`clients`]: the registry of all clients. [`workers`]: the threads that serve them. [`busy_poll`]: their
-//!   busy polling.
+//! - [`clients`]: the client registry. [`workers`]: the worker threads that serve clients. [`busy_poll`]:
+//!   busy polling for worker threads.
 //! - [`invalidations`]: key deletion by pattern. [`hot_keys`]: the most accessed keys.
-//! - [`scripts`]: cached and slow Lua scripts.
+//! - [`scripts`]: the Lua script cache and slow script tracking.
 //! - [`stats`]: INFO counters. [`traffic`]: connection counters. [`histogram`], [`latency`]: durations.
-//! - [`monitors`]: clients in MONITOR mode. [`command_log`]: recent slow and large commands.
-//!   [`redaction`]: hides passwords from both.
+//! - [`monitors`]: clients in MONITOR mode. [`command_log`]: recent slow and large commands. [`redaction`]:
+//!   removes passwords from MONITOR output and command logs.
 
 pub mod busy_poll;
 pub mod clients;
@@ -101,13 +101,14 @@ pub struct Node {
     pub slot_migrations: SlotMigrations,
     /// Request forwarding statistics.
     pub proxy: Proxy,
-    /// The cluster bus, in cluster mode.
+    /// The cluster bus. Only present in cluster mode.
     pub bus: Option<Arc<Bus>>,
     /// Pub/sub subscriptions.
     pub pubsub: Arc<PubSub>,
     /// The threads that serve connections and run all other node tasks.
     pub workers: Workers,
-    /// The bound client port, even if OS-assigned; 0 if all clients use TLS.
+    /// The port that the node is listening on for clients, which may have been assigned by the OS. This is 0
+    /// if all clients use TLS.
     pub port: u16,
     /// Certificates for encrypted connections.
     pub tls: Arc<Tls>,
@@ -131,8 +132,8 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a change is not allowed, or the
-    /// TLS files cannot be used.
+    /// Returns [`SetError::Unknown`] if a setting name is unknown, or [`SetError::Refused`] if a change is
+    /// not allowed or the TLS files cannot be used.
     pub fn set(&self, pairs: &[(String, String)]) -> Result<(), SetError> {
         let mut settings = self.settings.write();
         let (new, config) = settings.0.with_changes(pairs)?;
@@ -167,9 +168,9 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Loading`] while the data is incomplete. For a write, [`CommandError::ReadOnly`] on a
-    /// replica, [`CommandError::NoReplicas`] with too few replicas, and [`CommandError::Misconfigured`] if
-    /// the log has failed.
+    /// Returns [`CommandError::Loading`] while the data is incomplete. For writes, also returns
+    /// [`CommandError::ReadOnly`] on a replica, [`CommandError::NoReplicas`] if there are too few replicas,
+    /// or [`CommandError::Misconfigured`] if the log has failed.
     #[inline]
     pub fn check_state(&self, spec: &CommandSpec, config: &Config) -> Result<(), CommandError> {
         self.replication.check_loaded(spec)?;
@@ -180,7 +181,7 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// Same as [`Node::check_state`] for a write.
+    /// Returns the same errors as [`Node::check_state`] does for a write.
     #[inline]
     pub fn check_write(&self, config: &Config) -> Result<(), CommandError> {
         self.replication.check_write()?;

@@ -14,7 +14,7 @@ use crate::keyspace::database::Database;
 /// Maximum number of bytes queued per monitor. A monitor that falls further behind is disconnected.
 const UNSENT_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Maximum number of request bytes shown per line. Escaping can make a line up to four times as long.
+/// Maximum number of request bytes shown per line. Escaping can make the line up to four times this size.
 const SHOWN_BYTES_MAX: usize = 1024 * 1024;
 
 /// The node's MONITOR clients.
@@ -64,7 +64,7 @@ impl Monitors {
     }
 }
 
-/// Encodes `+1700000000.000001 [0 127.0.0.1:5000] "get" "key"`.
+/// Formats a line of MONITOR output, such as `+1700000000.000001 [0 127.0.0.1:5000] "get" "key"`.
 fn format_line(now_us: u64, database: Database, origin: &str, words: &[&[u8]]) -> Bytes {
     let (seconds, micros, database) = (now_us / 1_000_000, now_us % 1_000_000, database.number());
     let mut line = format!("+{seconds}.{micros:06} [{database} {origin}]").into_bytes();

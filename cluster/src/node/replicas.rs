@@ -32,7 +32,7 @@ pub struct Feed {
     pub address: SocketAddr,
     /// The ID that identifies the replica within its shard. Only set in cluster mode.
     pub copy: Option<CopyId>,
-    /// True once synced and streaming.
+    /// True if the replica has finished syncing and is receiving the replication stream.
     online: AtomicBool,
     applied: AtomicU64,
     durable: AtomicU64,
@@ -61,7 +61,7 @@ impl Feed {
             .map_or(0, |(_, since)| u64::try_from(now.duration_since(since).as_millis()).unwrap_or(u64::MAX))
     }
 
-    /// True once synced and streaming.
+    /// Returns true if the replica has finished syncing and is receiving the replication stream.
     pub fn is_online(&self) -> bool {
         self.online.load(Ordering::Relaxed)
     }
@@ -81,7 +81,7 @@ impl Feed {
 #[derive(Debug)]
 pub struct Feeds {
     list: Mutex<FeedList>,
-    /// Incremented on each ack so waiting tasks recheck.
+    /// Incremented on each acknowledgment so that waiting tasks recheck their conditions.
     acks: watch::Sender<u64>,
     /// The highest generation that a client is waiting for a replica to persist.
     wanted: watch::Sender<u64>,
@@ -89,7 +89,7 @@ pub struct Feeds {
     ended: watch::Sender<u64>,
     /// Incremented when a client starts waiting for acks.
     asks: AtomicU64,
-    /// A counter, starting at 1, of the changes to the shard's slots that must be sent to replicas.
+    /// Counts the changes to the shard's slots that must be sent to replicas. Starts at 1.
     shard_changes: AtomicU64,
     /// Number of changes to the shard's slots, plus the number of keys migrated to other nodes.
     departures: AtomicU64,
@@ -318,7 +318,7 @@ impl Feeds {
         waits.wait().await;
     }
 
-    /// The state of the connected replicas, for failover.
+    /// Returns the state of the connected replicas for use in failover decisions.
     pub fn followers(&self, store: &Store) -> Vec<ConnectedReplica> {
         // Read the log offsets first, so that a replica that has reached them is known to have been fully
         // caught up at that point.
@@ -402,8 +402,8 @@ impl Feeds {
         self.wanted.subscribe()
     }
 
-    /// Records a change to the shard's slots or transfers. Replicas are notified before they can acknowledge
-    /// any generation not yet written.
+    /// Records a change to the shard's slots or transfers. Replicas are notified of the change before they
+    /// can acknowledge any generation written after it.
     pub fn notify_shard_changed(&self) {
         self.shard_changes.fetch_add(1, Ordering::AcqRel);
         self.record_departure();

@@ -62,7 +62,7 @@ impl LinkState {
 pub struct LinkStatus {
     /// The state of the link.
     pub state: LinkState,
-    /// Last message time, in Unix milliseconds; 0 if never.
+    /// The time of the last message, in Unix milliseconds, or 0 if none has been received.
     pub heard_ms: u64,
     /// The error from the last attempt, if any.
     pub trouble: Option<String>,
@@ -77,7 +77,7 @@ pub struct ForeignLink {
     pub id: String,
     /// The applied offset in the primary's stream.
     pub offset: u64,
-    /// True if the primary sent something unsupported. The node will not reconnect.
+    /// True if the primary sent unsupported data, in which case the node will not reconnect.
     pub has_stopped: bool,
     /// True if REPLICAOF NO ONE was already rejected once due to an incomplete import.
     pub has_warned: bool,
@@ -86,7 +86,7 @@ pub struct ForeignLink {
 /// A node's role and replication links.
 pub struct Replication {
     role: watch::Sender<ReplicationRole>,
-    /// True for a replica. Cached from the role for the command hot path.
+    /// True if the node is a replica. This is cached from the role for use on the command hot path.
     replica: AtomicBool,
     /// The link to the primary.
     pub link: Mutex<LinkStatus>,
@@ -94,7 +94,7 @@ pub struct Replication {
     pub feeds: Feeds,
     /// Number of ranges that needed a full sync and received entries.
     pub ranges_received: AtomicU64,
-    /// Number of ranges that needed a full sync but already matched.
+    /// Number of ranges that needed a full sync but turned out to be identical to the primary's.
     pub ranges_equal: AtomicU64,
     /// Number of slots whose entries were received from the primary.
     pub slots_received: AtomicU64,
@@ -145,7 +145,7 @@ impl Replication {
     ///
     /// # Errors
     ///
-    /// [`CommandError::ReadOnly`] if this node is a replica.
+    /// Returns [`CommandError::ReadOnly`] if this node is a replica.
     #[inline]
     pub fn check_write(&self) -> Result<(), CommandError> {
         if self.is_replica() { Err(CommandError::ReadOnly) } else { Ok(()) }
@@ -155,7 +155,8 @@ impl Replication {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Loading`] if the data is incomplete and the command lacks the `LOADING` flag.
+    /// Returns [`CommandError::Loading`] if the data is incomplete and the command does not have the
+    /// `LOADING` flag.
     #[inline]
     pub fn check_loaded(&self, spec: &CommandSpec) -> Result<(), CommandError> {
         if self.is_partial() && !spec.has(flag::LOADING) { Err(CommandError::Loading) } else { Ok(()) }
@@ -165,7 +166,7 @@ impl Replication {
     ///
     /// # Errors
     ///
-    /// [`CommandError::NoReplicas`] if too few replicas are within `min-replicas-max-lag`.
+    /// Returns [`CommandError::NoReplicas`] if too few replicas are within `min-replicas-max-lag`.
     #[inline]
     pub fn check_min_replicas(&self, config: &Config) -> Result<(), CommandError> {
         // Setting either option to 0 disables the check (see redis.conf).
@@ -227,7 +228,7 @@ impl Replication {
         self.role.subscribe()
     }
 
-    /// Makes the node a replica (REPLICAOF). Once this returns, it accepts no more writes.
+    /// Makes the node a replica (REPLICAOF). After this call returns, the node no longer accepts writes.
     pub fn follow(&self, keyspace: &Keyspace, source: PrimaryAddress) {
         let _changing = self.changing.lock();
         self.replica.store(true, Ordering::Relaxed);
@@ -313,7 +314,7 @@ impl Replication {
         store.set_history(store.history().with_new_stretch(store.ends()))
     }
 
-    /// Records that ranges are being received, until [`Replication::finish_replace`] is called.
+    /// Marks the node as receiving ranges until [`Replication::finish_replace`] is called.
     pub(crate) fn begin_replace(&self) {
         self.partial.store(true, Ordering::Relaxed);
     }

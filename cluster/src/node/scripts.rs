@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use crate::command::CommandError;
 
-/// Maximum number of scripts cached only by EVAL, as in Valkey.
+/// Maximum number of cached scripts that were added only through EVAL, as in Valkey.
 const EVICTABLE_MAX: usize = 500;
 
 /// Maximum script cache size, in bytes.
@@ -20,7 +20,7 @@ const CACHE_BYTES_MAX: usize = 256 << 20;
 /// Memory overhead per cached script in bytes, excluding the source code.
 const SCRIPT_BYTES: usize = 192;
 
-/// A script known to compile.
+/// A script that has compiled successfully.
 pub struct Script {
     /// SHA-1 of the source, in lowercase hex.
     pub sha: String,
@@ -28,7 +28,7 @@ pub struct Script {
     pub source: Box<[u8]>,
     /// Header flags, if there is a header.
     pub flags: Option<ScriptFlags>,
-    /// Last use, in Unix milliseconds.
+    /// The time the script was last used, in Unix milliseconds.
     used_ms: AtomicU64,
 }
 
@@ -59,7 +59,7 @@ struct Cache {
 pub struct SlowScript {
     /// The script's SHA-1, or the function name.
     pub name: String,
-    /// The request arguments, for a function.
+    /// The request arguments, if this is a function call.
     pub call: Option<Vec<Vec<u8>>>,
     /// Start time.
     pub began: Instant,
@@ -79,7 +79,7 @@ pub struct Scripts {
     pub may_debug: AtomicBool,
     slow: watch::Sender<Vec<Arc<SlowScript>>>,
     has_slow: AtomicBool,
-    /// Held by the slow script running on a dedicated thread.
+    /// The lock held by a slow script while it runs on a dedicated thread.
     pub turn: tokio::sync::Mutex<()>,
 }
 
@@ -98,7 +98,7 @@ impl Scripts {
     ///
     /// # Errors
     ///
-    /// The cache is full of non-evictable scripts.
+    /// Fails if the cache is full of non-evictable scripts.
     pub fn insert(&self, script: &Arc<Script>, stays: bool) -> Result<(), CommandError> {
         let Cache { loaded, evictable, bytes } = &mut *self.cache.write();
         let sha = script.sha.as_bytes();
@@ -145,7 +145,7 @@ impl Scripts {
         self.slow.borrow().first().cloned()
     }
 
-    /// Marks a script as slow until [`Scripts::remove_slow`].
+    /// Marks a script as slow until [`Scripts::remove_slow`] is called.
     pub fn add_slow(&self, script: Arc<SlowScript>) {
         self.update_slow(|slow| slow.push(script));
     }
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn evicts_lru_eval_script_and_keeps_loaded_scripts() {
+    fn evicts_least_recently_used_eval_script_but_not_loaded_scripts() {
         let scripts = Scripts::default();
         let sha = |number: usize| format!("{number:040x}");
         let keep = |number, stays| {

@@ -22,7 +22,7 @@ pub struct SendProgress {
 struct Inner {
     /// The latest fully sent generation for each tracked link, by link ID.
     links: BTreeMap<u64, u64>,
-    /// Replies no longer wait for generations up to this one.
+    /// The highest generation that replies have stopped waiting for.
     given_up: u64,
     /// Wakers of waiting clients, by client ID.
     waiting: BTreeMap<u64, Waker>,
@@ -33,11 +33,13 @@ struct Inner {
 pub enum SendState {
     /// The generation was sent.
     Sent,
-    /// Not sent yet; the client will be woken. As the first waiter, it must trigger the log write.
+    /// The generation has not been sent yet, and the client will be woken later. This client is the first
+    /// waiter, so it must trigger the log write.
     FirstWaiter,
-    /// Not sent yet; the client will be woken. Another client triggers the log write.
+    /// The generation has not been sent yet, and the client will be woken later. Another client is
+    /// responsible for triggering the log write.
     LaterWaiter,
-    /// Not sent yet, and nothing has changed since this client last checked.
+    /// The generation has not been sent yet, and nothing has changed since this client last checked.
     Unchanged,
 }
 
@@ -70,7 +72,7 @@ impl SendProgress {
         }
     }
 
-    /// Stops waiting for generations up to this one because the disk is too slow.
+    /// Stops waiting for all generations up to the given generation. Called when the disk is too slow.
     pub fn give_up(&self, generation: u64) {
         self.update(|inner| inner.given_up = inner.given_up.max(generation));
     }
@@ -139,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn reply_waits_for_slowest_tracked_link() {
+    fn reply_waits_for_slowest_replica_link() {
         let (sent, client) = (SendProgress::default(), Client::new(1));
         assert!(sent.is_sent(7), "there is no replica");
         sent.mark_sent(0, 7);
@@ -156,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn another_waiter_takes_over_when_first_leaves() {
+    fn another_waiter_takes_over_when_the_first_waiter_leaves() {
         let (sent, first, second) = (SendProgress::default(), Client::new(1), Client::new(2));
         sent.mark_sent(0, 0);
         assert_eq!(

@@ -18,7 +18,7 @@ use crate::keyspace::Keyspace;
 /// Maximum number of error codes tracked individually. Capped because codes can come from client requests.
 const ERROR_CODES_MAX: usize = 128;
 
-/// Catch-all name for additional codes, as in Valkey.
+/// The catch-all name for error codes beyond the tracking limit, as in Valkey.
 const FURTHER_CODES: &str = "ERRORSTATS_OVERFLOW";
 
 /// Counters since startup or the last CONFIG RESETSTAT.
@@ -40,13 +40,13 @@ pub struct Stats {
     /// Keyspace counters at the last reset.
     lookups_before: Mutex<KeyspaceCounters>,
     errors: Mutex<BTreeMap<String, u64>>,
-    /// Command durations. Only recorded when `http-port` is set to expose them.
+    /// Command durations. These are exposed over HTTP, so they are only recorded when `http-port` is set.
     pub command_durations: Histogram,
     /// HTTP counters.
     pub http: HttpStats,
 }
 
-/// Counters that only INFO reads.
+/// Counters that are used only by INFO.
 #[derive(Debug, Clone, Copy)]
 pub enum Counter {
     /// Clients disconnected for exceeding `client-query-buffer-limit`.
@@ -59,7 +59,7 @@ pub enum Counter {
     ReplicationOutputBytes,
     /// Replicas that needed a full sync of at least one range.
     FullSyncs,
-    /// Replicas that caught up from the log alone.
+    /// Number of replicas that caught up with a partial sync.
     PartialSyncs,
     /// Time spent on background key expiry, in microseconds.
     ExpiryMicros,
@@ -76,7 +76,7 @@ pub struct HttpStats {
     pub connections: AtomicUsize,
     /// Response counts by status code.
     pub responses: Mutex<BTreeMap<u16, u64>>,
-    /// Latency from request headers to response.
+    /// Time from receiving the request headers to sending the response.
     pub durations: Histogram,
 }
 
@@ -265,7 +265,8 @@ impl Stats {
         *errors.entry(if is_counted { code } else { FURTHER_CODES.to_owned() }).or_default() += 1;
     }
 
-    /// Counts of connections, rejected connections, served blocked clients, and evicted keys.
+    /// Returns the total number of connections, rejected connections, blocked clients that were served, and
+    /// evicted keys.
     pub fn totals(&self) -> [u64; 4] {
         [&self.connections, &self.rejected, &self.unblocked, &self.evicted]
             .map(|counter| counter.load(Ordering::Relaxed))

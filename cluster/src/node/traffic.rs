@@ -15,7 +15,7 @@ pub struct ClientTraffic {
     commands: AtomicU64,
 }
 
-/// Adds to a single-writer counter, which needs no atomic add.
+/// Increments a counter. The counter has only one writer, so an atomic add is not needed.
 #[inline]
 fn add(counter: &AtomicU64, more: u64) {
     counter.store(counter.load(Ordering::Relaxed) + more, Ordering::Relaxed);

@@ -30,7 +30,7 @@ impl Workers {
     ///
     /// # Errors
     ///
-    /// A thread or its runtime cannot be started.
+    /// Fails if a thread or its runtime cannot be started.
     pub fn start(count: usize) -> io::Result<Workers> {
         let cores = task::parallelism();
         let count = if count == 0 { (cores - 1).max(1) } else { count }.min(WORKERS_MAX);
@@ -52,7 +52,7 @@ impl Workers {
     ///
     /// # Errors
     ///
-    /// A thread or its runtime cannot be started.
+    /// Fails if a thread or its runtime cannot be started.
     pub fn start_dedicated(&self, name: &str) -> io::Result<Handle> {
         let mut stop = self.stopping.subscribe();
         let until = async move { stop.wait_for(|stop| *stop).await.map(drop).unwrap_or_default() };
@@ -77,7 +77,7 @@ impl Workers {
         self.handles[worker % self.handles.len()].enter()
     }
 
-    /// Spawns a task on the next worker, round-robin.
+    /// Spawns a task on the next worker in round-robin order.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.spawn_on(self.next.fetch_add(1, Ordering::Relaxed), task);
     }
@@ -97,7 +97,7 @@ impl Workers {
     /// Runs a task on a dedicated thread until shutdown, for work that must not wait behind commands.
     ///
     /// # Errors
-    /// The thread or its runtime cannot be started.
+    /// Fails if the thread or its runtime cannot be started.
     pub fn spawn_dedicated(
         &self,
         name: &str,

@@ -32,7 +32,7 @@ pub(super) struct BatchPart {
     pub(super) slot: Slot,
     /// The byte range of this part in `requests`.
     pub(super) bytes: Range<usize>,
-    /// Number of replies expected. A transaction has several, and the last is its result.
+    /// Number of replies expected. A transaction produces several replies, the last of which is its result.
     pub(super) replies: usize,
     /// True if the part contains a write and therefore must not be executed twice.
     pub(super) writes: bool,
@@ -44,7 +44,7 @@ pub(super) struct BatchPart {
     pub(super) why: String,
 }
 
-/// A routing override for a part.
+/// A routing override for one part of a batch.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Hop {
     /// The slot's owner according to a redirect.
@@ -75,7 +75,7 @@ pub struct ForwardOutcome {
     pub replies: Vec<u8>,
     /// The nodes that executed writes, each with its token ([`super::forwarded_session::token`]).
     pub wrote: Vec<(SocketAddr, Arc<str>)>,
-    /// Request limit for the next batch, lowered after large replies.
+    /// The maximum number of requests in the next batch. This limit is lowered after large replies.
     pub requests_max: usize,
 }
 
@@ -121,8 +121,8 @@ impl ForwardBatch {
         self.answers.push(PendingReply { at, wanted, from: ReplySource::Part(part) });
     }
 
-    /// Like [`ForwardBatch::push`], for a key that is on another node even though this node owns its slot.
-    /// Must be the last request.
+    /// Like [`ForwardBatch::push`], but for a key that is on another node even though this node owns its
+    /// slot. This must be the last request in the batch.
     pub fn push_asking(
         &mut self,
         (slot, to): (Slot, Option<SocketAddr>),
@@ -137,7 +137,8 @@ impl ForwardBatch {
         self.closed = true;
     }
 
-    /// Adds a transaction with the given request count, including MULTI and EXEC. Must be the last request.
+    /// Adds a transaction with the given number of requests, including MULTI and EXEC. This must be the last
+    /// addition to the batch.
     pub fn push_transaction(
         &mut self,
         slot: Slot,

@@ -32,7 +32,7 @@ pub struct DedicatedRequest {
     pub kind: RequestKind,
 }
 
-/// The kinds of dedicated request.
+/// The type of a request that needs a dedicated connection.
 pub enum RequestKind {
     /// A command that may block on keys in one slot. The owner enforces the timeout.
     Blocking {
@@ -69,13 +69,13 @@ pub enum RequestKind {
 pub struct RemoteWatch {
     /// The slot of the watched keys.
     pub slot: Slot,
-    /// The watching connection. `None` if it was lost or the slot moved, in which case EXEC aborts as if a
-    /// key had changed.
+    /// The connection on which the keys are watched. `None` if the connection was lost or the slot moved, in
+    /// which case EXEC aborts as if a key had changed.
     connection: Option<DedicatedConnection>,
 }
 
 impl RemoteWatch {
-    /// Invalidates the watch so EXEC aborts.
+    /// Invalidates the watch, causing EXEC to abort.
     pub fn invalidate(&mut self) {
         self.connection = None;
     }
@@ -90,7 +90,8 @@ pub struct DedicatedOutcome {
     pub watch: Option<RemoteWatch>,
     /// The node that executed a write, and that node's token ([`super::forwarded_session::token`]).
     pub wrote: Option<(SocketAddr, Arc<str>)>,
-    /// True to stop tracking the client's earlier writes, after reporting that their state is unknown.
+    /// True if the client's earlier writes should no longer be tracked because their state has been reported
+    /// as unknown.
     pub forget: bool,
 }
 
@@ -200,7 +201,8 @@ impl Execution<'_> {
         }
     }
 
-    /// Retries against the slot's owner until a node responds. Returns its connection and replies.
+    /// Sends the request to the slot's owner, retrying until a node responds. Returns the connection to that
+    /// node and the replies.
     async fn send_with_retries(
         &self,
         slot: Slot,

@@ -61,10 +61,12 @@ pub fn token(node: &Node, promotions: u64) -> String {
     format!("{:016x}-{promotions}", node.proxy.run)
 }
 
-/// Validates a token. Returns the node's promotion count if it has remained primary since issuing it.
+/// Validates a token. Returns the node's promotion count if the node has been a primary continuously since it
+/// issued the token.
 ///
 /// # Errors
-/// The node has not remained primary, or another node issued the token. Writes from that period may be lost.
+/// Fails if the node has not been a primary continuously since it issued the token, or if another node issued
+/// the token. Writes from that period may have been lost.
 pub fn check(node: &Node, said: &[u8]) -> Result<u64, CommandError> {
     let promotions = node.replication.promotions();
     if said == token(node, promotions).as_bytes() && node.replication.is_primary_since(promotions) {

@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn parses_integer_and_array_counts() {
+    fn parses_counts_from_integer_and_array_replies() {
         assert_eq!(parse_counts(b":3\r\n", 1), Some(vec![3]));
         assert_eq!(parse_counts(b"*2\r\n:1\r\n:0\r\n", 2), Some(vec![1, 0]));
         assert_eq!(parse_counts(b"+OK\r\n", 1), None);

@@ -11,8 +11,8 @@
 //!
 //! - [`batch`]: one client's batched requests and replies. [`split`]: splits commands by slot and merges the
 //!   replies. [`retry`]: sends a batch and retries rejected requests.
-//! - [`dedicated_request`]: blocking commands, WATCH and its EXEC. [`dedicated_connection`]: their exclusive
-//!   connection. [`forwarded_wait`]: WAIT and WAITAOF.
+//! - [`dedicated_request`]: blocking commands, WATCH, and EXEC after WATCH. [`dedicated_connection`]: the
+//!   dedicated connection that these requests use. [`forwarded_wait`]: WAIT and WAITAOF.
 //! - [`pool`]: a worker's connections, built on the cluster client's links
 //!   (`rustidocs_runtime::client::connection`). [`owner`]: the owner handshake. [`replies`]: owner replies.
 //!   [`redirect_kind`]: redirect classification. [`mode`]: session settings that affect replies.
@@ -46,7 +46,7 @@ const REQUEST_TIMEOUT_MS_MIN: u64 = 6_000;
 /// Margin between the request timeout and the slot owner's maximum reply delay, in milliseconds.
 const REQUEST_TIMEOUT_MARGIN_MS: u64 = 1_000;
 
-/// Maximum retry delay in milliseconds. Cut short if slot ownership changes.
+/// Maximum retry delay in milliseconds. The delay ends early if slot ownership changes.
 const AGAIN_MS: u64 = 10;
 
 /// The timeout for a forwarded request, including retries. Long enough to cover a failover.
@@ -55,7 +55,7 @@ fn request_timeout(config: &Config) -> Duration {
     Duration::from_millis(REQUEST_TIMEOUT_MS_MIN.max(held.saturating_add(REQUEST_TIMEOUT_MARGIN_MS)))
 }
 
-/// Waits briefly, or until slot ownership changes.
+/// Sleeps briefly, waking early if slot ownership changes.
 async fn pause(changes: &mut watch::Receiver<u64>, deadline: Instant) {
     let until = deadline.min(Instant::now() + Duration::from_millis(AGAIN_MS));
     let _heard = time::timeout_at(until, changes.changed()).await;

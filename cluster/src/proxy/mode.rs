@@ -19,7 +19,7 @@ pub struct SessionMode {
 }
 
 impl SessionMode {
-    /// A unique number for each mode.
+    /// Returns a number that uniquely identifies this mode.
     pub(super) fn code(self) -> usize {
         let consistency = match self.consistency {
             Consistency::One => 0,

@@ -18,11 +18,12 @@ use crate::node::Node;
 const CONNECT_MS_MIN: u64 = 500;
 const CONNECT_MS_MAX: u64 = 5_000;
 
-/// Grace period for replies from a node that no longer owns slots. By then it has answered or rejected every
-/// request.
+/// Grace period for replies from a node that no longer owns slots. By the end of this period, the node will
+/// have answered or rejected every request.
 const GONE_GRACE: Duration = Duration::from_millis(200);
 
-/// Opens a link to an owner, shared by all of a worker's clients with the same mode.
+/// Opens a link to a slot owner. The link is shared by all clients on a worker that use the same session
+/// mode.
 pub(super) struct OwnerConnector {
     pub(super) node: Arc<Node>,
     pub(super) address: SocketAddr,
@@ -50,11 +51,12 @@ impl fmt::Display for OwnerConnector {
     }
 }
 
-/// Connects, marks the connection as forwarding, and sets the session mode. `is_shared` is true if it serves
-/// several clients. Returns the connection, an empty reply set, and its client ID on the owner.
+/// Connects to the slot owner, marks the connection as a forwarding connection, and sets the session mode.
+/// `is_shared` is true if the connection serves several clients. Returns the connection, an empty reply set,
+/// and the connection's client ID on the remote node.
 ///
 /// # Errors
-/// The owner is unreachable or rejects forwarded requests.
+/// Fails if the owner is unreachable or rejects forwarded requests.
 pub(super) async fn connect(
     node: &Node,
     address: SocketAddr,
@@ -110,7 +112,7 @@ pub(super) async fn connect(
     Ok((connection, Replies::new(owner, token), id))
 }
 
-/// Returns the reply unless it is an error.
+/// Returns the reply, or fails if it is an error reply.
 fn check_reply(address: SocketAddr, value: Value) -> Result<Value, Failure> {
     match value {
         Value::Error(error) if error.code() == "NOAUTH" => {

@@ -23,7 +23,7 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 /// Maximum period after a connection failure during which requests fail immediately.
 const RECONNECT: Duration = Duration::from_millis(50);
 
-/// Owner, mode and link index.
+/// A pool key, consisting of the slot owner, session mode and link index.
 type Key = (SocketAddr, usize, u64);
 
 #[derive(Default)]
@@ -33,7 +33,8 @@ struct Pool {
 }
 
 thread_local! {
-    /// Each thread serves a single node's clients. Never borrowed across an await.
+    /// The thread-local connection pool. Each thread serves the clients of a single node. The pool is never
+    /// borrowed across an await point.
     static POOL: RefCell<Pool> = RefCell::default();
 }
 
@@ -75,7 +76,7 @@ pub(super) fn take_idle(address: SocketAddr, mode: SessionMode) -> Option<Dedica
     })
 }
 
-/// Returns a dedicated connection with no pending requests to the pool.
+/// Returns a dedicated connection to the pool. The connection must have no pending requests.
 pub(super) fn release(connection: DedicatedConnection) {
     POOL.with_borrow_mut(|pool| {
         pool.unused.retain(|(since, _)| since.elapsed() < IDLE_MAX);

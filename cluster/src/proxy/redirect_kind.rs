@@ -8,7 +8,7 @@ use shared::resp::ServerError;
 
 use super::forwarded_session::STUCK;
 
-/// The kind of redirect in a reply. The request did not run.
+/// The kind of redirect in a reply. A redirect means that the request was not executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RedirectKind {
     /// MOVED: another node owns the slot.
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn redirects_carry_target_and_other_errors_are_final() {
+    fn redirects_include_a_target_and_other_errors_are_not_retried() {
         let from = Address::new("10.0.0.1", 7_000);
         let of = |reply: &str| RedirectKind::from_reply(format!("{reply}\r\n").as_bytes(), &from);
         let at = |text: &str| text.parse().unwrap();

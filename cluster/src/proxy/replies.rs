@@ -45,7 +45,7 @@ impl Replies {
         self.get(self.ends.len() - 1)
     }
 
-    /// Returns the first redirect and its index among `count` replies starting at `first`.
+    /// Searches `count` replies starting at `first`, and returns the first redirect along with its index.
     pub(super) fn redirect(&self, first: usize, count: usize) -> Option<(usize, RedirectKind)> {
         let next = self.redirects.partition_point(|(index, _)| *index < first);
         self.redirects.get(next).copied().filter(|(index, _)| *index < first + count)
@@ -64,7 +64,8 @@ impl connection::Replies for Replies {
         Ok(())
     }
 
-    /// Acknowledges the redirects. Until then, the owner rejects further requests for those slots.
+    /// Acknowledges the redirects. The slot owner rejects further requests for the affected slots until it
+    /// receives this acknowledgment.
     fn follow_up(&self) -> Option<Bytes> {
         const RESUME: &[u8] = b"*3\r\n$6\r\nCLIENT\r\n$5\r\nPROXY\r\n$6\r\nRESUME\r\n";
         (!self.redirects.is_empty()).then_some(Bytes::from_static(RESUME))

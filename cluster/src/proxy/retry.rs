@@ -1,4 +1,4 @@
-//! Sends a batch and retries rejected parts until all have replies.
+//! Sends a batch and retries any rejected parts until every part has a reply.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ use super::{count_forwarded, pause, pool, request_timeout};
 use crate::node::Node;
 use crate::topology::view::{Owners, SlotOwner};
 
-/// Parts sent together to one owner.
+/// A group of batch parts that are sent together to the same slot owner.
 struct Group {
     to: SocketAddr,
     bytes: Vec<u8>,
@@ -33,13 +33,13 @@ struct Group {
 #[derive(Default)]
 struct Attempt {
     answered: bool,
-    /// True if a node asked for a later retry.
+    /// True if a node replied that the request should be retried later.
     again: bool,
 }
 
 impl ForwardBatch {
-    /// Sends the parts until all have replies or the timeout expires, then interleaves the replies with local
-    /// ones.
+    /// Sends the batch, retrying until every part has a reply or the timeout expires. Then interleaves the
+    /// forwarded replies with the local replies.
     pub async fn run(mut self, node: Arc<Node>, own: Vec<u8>) -> ForwardOutcome {
         count_forwarded(&node, self.len());
         let timeout = request_timeout(&node.config());
@@ -202,7 +202,7 @@ impl ForwardBatch {
         group.parts.iter().for_each(|(part, _)| self.set_reply(*part, &reply));
     }
 
-    /// On timeout, fails each unanswered part with its error.
+    /// Handles a timeout by setting an error reply for each part that is still pending.
     fn give_up(&mut self) {
         for index in 0..self.parts.len() {
             if self.parts[index].reply.is_none() {
@@ -223,7 +223,7 @@ pub(super) fn owner(owners: &Owners, slot: Slot, own: SocketAddr) -> Option<Sock
     }
 }
 
-/// The error for a write that was sent but not answered.
+/// Returns the error for a write that was sent but received no reply.
 pub(super) fn unknown_outcome_error(why: &str) -> String {
     format!("ERR cluster-proxy: the outcome is unknown; the command may have run or may still run: {why}")
 }

@@ -16,7 +16,7 @@ pub enum MergeStrategy {
     Values,
     /// Sums the integers.
     Sum,
-    /// Replies OK if all parts did.
+    /// Replies with OK if every part succeeded.
     Ok,
 }
 
@@ -29,7 +29,7 @@ pub struct Split {
     words: usize,
 }
 
-/// The part of a command for one slot.
+/// The part of a split command that applies to a single slot.
 pub struct SlotRequest {
     /// The slot.
     pub slot: Slot,
@@ -51,8 +51,8 @@ impl Split {
         Some(Split { kind, words })
     }
 
-    /// Splits the command into one part per slot, in slot order, preserving key order within each. Returns
-    /// `None` if a key has no value.
+    /// Splits the command into one part per slot. Parts are sorted by slot, and keys keep their original
+    /// order within each part. Returns `None` if a key has no value.
     pub fn by_slot(self, args: &Args<'_>) -> Option<Vec<SlotRequest>> {
         if !(args.len() - 1).is_multiple_of(self.words) {
             return None;

@@ -37,7 +37,7 @@ impl Channel {
         self.len() == 0
     }
 
-    /// Sends a message to all subscribers and returns their count.
+    /// Sends a message to all subscribers and returns the number of subscribers.
     pub(super) fn fan_out(&self, message: &EncodedMessage<'_>, limit: &OutputLimit) -> usize {
         let subscribers = self.subscribers.lock();
         for subscriber in subscribers.values() {

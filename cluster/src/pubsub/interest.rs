@@ -1,4 +1,5 @@
-//! The subscriptions this node advertises, so peers only send messages that have a subscriber here.
+//! The subscriptions that this node advertises, so that peers only forward messages for which it has
+//! subscribers.
 //!
 //! Nodes advertise the slots of their channels rather than the names, so a node stores at most 2 KiB per peer
 //! regardless of the number of channels. The tradeoff is that a node receives messages for every channel in
@@ -74,7 +75,8 @@ struct InterestState {
     counts: BTreeMap<InterestTopic, usize>,
     /// The topics advertised to peers.
     known_to_peers: Topics,
-    /// Advertised topics with no remaining subscribers. Kept for a while in case subscribers return.
+    /// Advertised topics with no remaining subscribers. These are retained temporarily in case a client
+    /// resubscribes.
     idle: BTreeSet<InterestTopic>,
     version: u64,
     /// Version at which a topic was last added.
@@ -136,8 +138,8 @@ impl Interest {
         self.version.subscribe()
     }
 
-    /// Returns the update and resulting version for a peer at version `known` (if any), or `None` if it is up
-    /// to date.
+    /// Returns the update to send to a peer, along with the resulting version. `known` is the peer's current
+    /// version, if any. Returns `None` if the peer is up to date.
     pub fn since(&self, known: Option<u64>) -> Option<(u64, InterestUpdate)> {
         let wanted = self.wanted.lock();
         let behind = known.map(|known| usize::try_from(wanted.version - known).unwrap_or(usize::MAX));
@@ -175,7 +177,7 @@ mod tests {
         InterestTopic::Slot(Slot::new(number).unwrap())
     }
 
-    /// Updates a peer, modeled as its known version and topics.
+    /// Updates a simulated peer, which is represented by its current version and topics.
     fn sync_peer(peer: &mut (Option<u64>, Topics), interest: &Interest) {
         let Some((version, update)) = interest.since(peer.0) else { return };
         match update {

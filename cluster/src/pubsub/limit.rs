@@ -3,7 +3,8 @@
 use crate::config::validated::OutputLimit;
 
 /// Returns true if a connection with this many unsent bytes must be closed. The caller stores
-/// `over_since_ms`: when the soft limit was exceeded, or 0 while under it.
+/// `over_since_ms`, which is the time at which the soft limit was exceeded, or 0 if the connection is below
+/// that limit.
 pub(super) fn exceeded(
     limit: &OutputLimit,
     bytes: u64,
@@ -24,7 +25,7 @@ pub(super) fn exceeded(
     now_ms.saturating_sub(*over_since_ms) > limit.soft_s * 1_000
 }
 
-/// Returns the number of bytes below which no limit can be exceeded.
+/// Returns the lowest output buffer limit, in bytes.
 pub(super) fn lowest_limit(limit: &OutputLimit) -> u64 {
     let bound = |bytes| if bytes == 0 { u64::MAX } else { bytes };
     bound(limit.soft_bytes).min(bound(limit.hard_bytes))

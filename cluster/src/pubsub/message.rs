@@ -16,7 +16,8 @@ pub struct EncodedMessage<'m> {
 }
 
 impl<'m> EncodedMessage<'m> {
-    /// Creates a message from `words`. The first is its kind: `message`, `pmessage` or `smessage`.
+    /// Creates a message from `words`, whose first element is the message type: `message`, `pmessage` or
+    /// `smessage`.
     pub fn new(words: &'m [&'m [u8]]) -> EncodedMessage<'m> {
         EncodedMessage { words, resp2: OnceCell::new(), resp3: OnceCell::new() }
     }
@@ -62,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn encodes_once_as_resp2_array_or_resp3_push() {
+    fn message_is_encoded_once_as_resp2_array_or_resp3_push() {
         let words: &[&[u8]] = &[b"message", b"c", b"hi"];
         let message = EncodedMessage::new(words);
         let resp2 = message.bytes(Protocol::Resp2);
@@ -72,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_unsubscribe_has_null_name() {
+    fn unsubscribe_reply_without_a_channel_has_null_name() {
         let mut out = Vec::new();
         write_confirmation(&mut out, Protocol::Resp2, "punsubscribe", None, 0);
         assert_eq!(out, b"*3\r\n$12\r\npunsubscribe\r\n$-1\r\n:0\r\n");

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 /// Unsent push messages. Senders must enforce limits using the size returned by [`Outbox::push`].
 pub struct Outbox {
-    /// The client ID, unique and increasing.
+    /// The client ID. IDs are unique and increase monotonically.
     pub client: u64,
     inner: Mutex<Inner>,
 }
@@ -64,7 +64,7 @@ impl Outbox {
         self.close();
     }
 
-    /// True after [`Outbox::close_for_limit`].
+    /// Returns true if [`Outbox::close_for_limit`] has been called.
     pub fn was_over_limit(&self) -> bool {
         self.inner.lock().over_limit
     }
@@ -86,8 +86,8 @@ impl Outbox {
         inner.messages.drain(..).collect()
     }
 
-    /// Moves messages into `out` until it holds `room` bytes. The next push wakes the task in `cx`. Further
-    /// pushes do not wake it until this method is called again.
+    /// Moves messages into `out` until it contains `room` bytes. The next push wakes the task in `cx`.
+    /// Subsequent pushes do not wake the task until this method is called again.
     pub(crate) fn poll_take(&self, cx: &Context<'_>, out: &mut Vec<u8>, room: usize) -> OutboxPoll {
         let mut inner = self.inner.lock();
         let before = out.len();
@@ -115,6 +115,6 @@ pub(crate) enum OutboxPoll {
     Closed,
     /// Messages were moved. There may be more.
     Some,
-    /// There were no messages, or no room for any.
+    /// No messages were moved because the outbox was empty or the output buffer was full.
     Nothing,
 }

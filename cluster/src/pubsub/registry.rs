@@ -29,7 +29,8 @@ pub struct PubSub {
     /// Pattern subscriptions, sorted by pattern. A client that subscribes to several patterns receives its
     /// messages in this order.
     patterns: RwLock<BTreeMap<Bytes, Arc<Channel>>>,
-    /// Length of `patterns`. Avoids locking in the common case where there are none.
+    /// The length of `patterns`, used to avoid locking in the common case where there are no pattern
+    /// subscriptions.
     pattern_count: AtomicUsize,
     /// The subscriptions advertised to other nodes.
     pub interest: Interest,

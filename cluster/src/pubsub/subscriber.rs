@@ -29,7 +29,8 @@ pub enum SubscriptionKind {
 pub struct Subscriber {
     outbox: Arc<Outbox>,
     resp3: AtomicBool,
-    /// When the soft output limit was exceeded, in Unix milliseconds; 0 while under it.
+    /// The time at which the soft output limit was exceeded, in Unix milliseconds, or 0 if the subscriber is
+    /// below the limit.
     over_since_ms: Mutex<u64>,
     pub(super) names: Mutex<SubscribedNames>,
     /// Size of `names`, readable without locking.
@@ -80,7 +81,7 @@ impl Subscriber {
         }
     }
 
-    /// The client ID, unique and increasing.
+    /// Returns the client ID. IDs are unique and increase monotonically.
     pub fn id(&self) -> u64 {
         self.outbox.client
     }
@@ -129,7 +130,7 @@ impl Subscription {
         Subscription { pubsub, subscriber: Arc::new(Subscriber::new(outbox, protocol)) }
     }
 
-    /// Returns a reference to the subscriber, valid while the subscriptions last.
+    /// Returns a reference to the subscriber, which remains valid for the lifetime of the subscriptions.
     pub fn subscriber(&self) -> Weak<Subscriber> {
         Arc::downgrade(&self.subscriber)
     }

@@ -107,7 +107,7 @@ fn active_channels_are_sorted_and_filtered_by_pattern() {
 }
 
 #[test]
-fn losing_a_slot_unsubscribes_only_its_subscribers() {
+fn losing_a_slot_cancels_only_subscriptions_in_that_slot() {
     let pubsub = registry(NO_LIMIT);
     let listener = listeners(&pubsub, 1).remove(0);
     listener.subscription.subscribe(SubscriptionKind::Shard, b"{gone}.1");
@@ -123,7 +123,7 @@ fn losing_a_slot_unsubscribes_only_its_subscribers() {
 }
 
 #[test]
-fn subscribers_see_same_order_with_many_publishers() {
+fn messages_from_many_publishers_reach_all_subscribers_in_same_order() {
     let pubsub = registry(NO_LIMIT);
     let all = listeners(&pubsub, 8);
     for listener in &all {

@@ -9,7 +9,7 @@ use crate::keyspace::database::Database;
 use crate::keyspace::entry::{KeyEntry, NEVER};
 
 // Opcodes, which appear in place of a type.
-/// Module key metadata in Redis; a partially imported slot in Valkey.
+/// An opcode that marks module key metadata in Redis and a partially imported slot in Valkey.
 const KEY_METADATA_OR_SLOT_IMPORT: u8 = 0xf3;
 const SLOT_SIZES: u8 = 0xf4;
 const MODULE_DATA: u8 = 0xf7;
@@ -71,7 +71,7 @@ impl<'a> SnapshotReader<'a> {
     ///
     /// # Errors
     ///
-    /// The input is not a snapshot, or has an unknown version.
+    /// Fails if the input is not a snapshot or has an unknown version.
     pub fn open(bytes: &'a [u8], clock: u32) -> Result<SnapshotReader<'a>, Error> {
         let parts = bytes.split_at_checked(HEADER_BYTES).filter(|_| is_snapshot(bytes));
         let (header, rest) = parts.ok_or(Error::Damaged("missing RDB header"))?;
@@ -98,7 +98,7 @@ impl<'a> SnapshotReader<'a> {
     ///
     /// # Errors
     ///
-    /// The snapshot is corrupt or contains unsupported data. [`Error::InKey`] identifies the key.
+    /// Fails if the snapshot is corrupt or contains unsupported data. [`Error::InKey`] identifies the key.
     pub fn advance(&mut self) -> Result<bool, Error> {
         let mut input = RdbInput::new(self.rest);
         let opcode = input.byte()?;
@@ -179,7 +179,7 @@ impl SnapshotWriter {
         SnapshotWriter { bytes, only_for_valkey: None, database: None }
     }
 
-    /// Adds a key. Databases may come in any order.
+    /// Adds a key. Keys from different databases can be added in any order.
     pub fn add(&mut self, entry: &KeyEntry) {
         let ((database, name), (kind, version)) =
             (Database::split(entry.key()), value::type_and_version(entry));
@@ -199,12 +199,13 @@ impl SnapshotWriter {
         value::write(entry, &mut self.bytes);
     }
 
-    /// Returns the first key Redis cannot read, for reporting. Redis would reject the entire snapshot.
+    /// Returns the first key that Redis cannot read, so that it can be reported. Such a key would cause Redis
+    /// to reject the entire snapshot.
     pub fn first_valkey_only_key(&self) -> Option<&str> {
         self.only_for_valkey.as_deref()
     }
 
-    /// Returns the bytes, with header and checksum.
+    /// Returns the finished snapshot, including its header and checksum.
     pub fn finish(mut self) -> Vec<u8> {
         let version = if self.only_for_valkey.is_some() { Version::VALKEY } else { Version::COMMON };
         self.bytes[..HEADER_BYTES].copy_from_slice(version.header().as_bytes());

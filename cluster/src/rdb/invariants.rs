@@ -6,8 +6,8 @@ use super::{dump, libraries, restore};
 use crate::keyspace::dump as logged;
 use crate::keyspace::entry::{KeyEntry, NEVER};
 
-/// Parses the input as a Redis value, a Valkey value, libraries and snapshot records. Adds a valid checksum
-/// first, since no fuzzer would find one. Returns the number of values accepted.
+/// Parses the input as a Redis value, a Valkey value, function libraries and snapshot records. Adds a valid
+/// checksum first, since a fuzzer could not generate one by chance. Returns the number of values accepted.
 ///
 /// # Panics
 ///

@@ -54,7 +54,7 @@ pub fn dump(global: &[u8]) -> Vec<u8> {
 ///
 /// # Errors
 ///
-/// [`Error::Envelope`] if the version or checksum is invalid. Returns a different error if the payload
+/// Returns [`Error::Envelope`] if the version or checksum is invalid, or a different error if the payload
 /// contains anything other than libraries.
 pub fn restore(payload: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
     let (mut input, mut sources) = (RdbInput::new(Version::unseal(payload)?.1), Vec::new());

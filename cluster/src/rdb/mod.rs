@@ -46,8 +46,8 @@ pub fn looks_like_payload(bytes: &[u8]) -> bool {
 ///
 /// # Errors
 ///
-/// [`Error::Envelope`] on a bad version or checksum, [`Error::Lacks`] for an unsupported type, and
-/// [`Error::Damaged`] otherwise.
+/// Returns [`Error::Envelope`] if the version or checksum is invalid, [`Error::Lacks`] if the type is
+/// unsupported, or [`Error::Damaged`] for any other problem.
 pub fn restore(key: &[u8], payload: &[u8], deadline: u64, clock: u32) -> Result<KeyEntry, Error> {
     let (version, body) = Version::unseal(payload)?;
     let mut input = RdbInput::new(body);

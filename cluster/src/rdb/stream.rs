@@ -1,4 +1,5 @@
-//! Streams: entries in listpacks, then counters, then consumer groups.
+//! The RDB encoding of streams, which stores the entries in listpacks, followed by the counters and consumer
+//! groups.
 //!
 //! A listpack starts with its live and deleted entry counts and the first entry's field names. Each entry has
 //! flags, its ID as a delta from the listpack's ID, its fields, and its element count.
@@ -36,7 +37,7 @@ const UNORDERED: Error = Error::Damaged("stream IDs are out of order");
 pub(super) enum StreamLayout {
     /// Redis 5.
     First,
-    /// Redis 7.0. Used for writing.
+    /// The Redis 7.0 layout, which is used when writing streams.
     WithCounters,
     /// Redis 7.2 and Valkey.
     WithActiveTimes,
@@ -158,7 +159,7 @@ fn read_group(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<Consumer
     if pending.is_empty() { Ok(group) } else { Err(MISPLACED) }
 }
 
-/// Returns the number unless it encodes a negative value, which means unset.
+/// Returns the number, or `None` if it encodes a negative value, which indicates that it is not set.
 fn non_negative(number: u64) -> Option<u64> {
     i64::try_from(number).is_ok().then_some(number)
 }

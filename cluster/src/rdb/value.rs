@@ -1,4 +1,4 @@
-//! All value types, in each of their RDB encodings.
+//! Support for every RDB encoding of each value type.
 
 use shared::limits::BULK_BYTES_MAX;
 

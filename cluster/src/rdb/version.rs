@@ -1,4 +1,4 @@
-//! Format versions and the checksum that follows them.
+//! RDB format versions and checksums.
 
 use crc::{CRC_64_REDIS, Crc, Table};
 
@@ -40,7 +40,7 @@ impl Version {
         (version.header().as_bytes() == header).then_some(version)
     }
 
-    /// Returns the file header, [`HEADER_BYTES`] long.
+    /// Returns the file header, which is [`HEADER_BYTES`] bytes long.
     pub(super) fn header(self) -> String {
         if self == Version::VALKEY { format!("VALKEY{:03}", self.0) } else { format!("REDIS{:04}", self.0) }
     }

@@ -13,7 +13,7 @@ pub struct RebalanceArgs {
     pub added: Vec<(String, u16)>,
     /// The primaries to move all slots away from, given by node ID or `HOST:PORT`.
     pub drained: Vec<String>,
-    /// True to only print the plan.
+    /// Whether to print the plan without executing it.
     pub only_plan: bool,
     /// The user for AUTH; `None` for the default user.
     pub user: Option<String>,

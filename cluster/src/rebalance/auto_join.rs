@@ -1,4 +1,4 @@
-//! `rustidocs-node --join HOST:PORT`: a new node joins a cluster, and takes its share of the slots.
+//! `rustidocs-node --join HOST:PORT`: adds a new node to a cluster and assigns it a share of the slots.
 
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::time::{self, Duration};

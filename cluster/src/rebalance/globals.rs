@@ -9,7 +9,7 @@ use super::overview::send_command;
 /// Copies libraries and users from the seed node, skipping names that already exist on `new`.
 ///
 /// # Errors
-/// A node rejects a command, or a library or user is not valid UTF-8.
+/// Fails if a node rejects a command, or a library or user is not valid UTF-8.
 pub(super) async fn copy(arguments: &RebalanceArgs, new: &(String, u16)) -> Result<(), String> {
     let known = list(arguments, new, &["FUNCTION", "LIST"]).await?;
     for library in list(arguments, &arguments.node, &["FUNCTION", "LIST", "WITHCODE"]).await? {

@@ -11,7 +11,7 @@
 //! - [`plan`]: the slots to move.
 //! - [`mover`]: moves the slots and shows progress.
 //! - [`globals`]: copies the cluster's functions and users to a new node.
-//! - [`auto_join`]: joins the cluster and rebalances it automatically for a new node.
+//! - [`auto_join`]: automatically adds a new node to the cluster and rebalances the slots.
 
 pub mod arguments;
 pub mod auto_join;

@@ -13,7 +13,7 @@ use super::RebalanceArgs;
 use super::overview::{ClusterOverview, send_command};
 use super::plan::SlotMove;
 
-/// Slots per migration. Limits the work lost if the run is interrupted.
+/// Number of slots moved per migration. Limits the amount of work lost if the run is interrupted.
 const SLOTS_AT_ONCE: usize = 1_024;
 
 /// Progress polling interval, in milliseconds.
@@ -46,8 +46,8 @@ impl<'m> SlotMover<'m> {
     /// Moves all slots, one migration at a time.
     ///
     /// # Errors
-    /// A migration failed, or the user pressed Ctrl-C. Slots that have already moved stay with their new
-    /// owner.
+    /// Returns an error if a migration fails or the user presses Ctrl-C. Slots that have already moved stay
+    /// with their new owner.
     pub(super) async fn run(mut self, steps: &[SlotMove]) -> Result<(), String> {
         for step in steps {
             let slots: Vec<Slot> = step.slots.iter().collect();

@@ -34,7 +34,7 @@ impl ClusterOverview {
     /// Queries a node.
     ///
     /// # Errors
-    /// The node is unreachable, or the cluster is not in a safe state for moving slots.
+    /// Fails if the node is unreachable, or the cluster is not in a safe state for moving slots.
     pub async fn fetch(arguments: &RebalanceArgs) -> Result<ClusterOverview, String> {
         let nodes = send_command(arguments, &arguments.node, &["CLUSTER", "NODES"]).await?;
         let text = nodes.as_str().ok_or("the CLUSTER NODES reply is not a string")?;
@@ -55,7 +55,7 @@ impl ClusterOverview {
     /// Adds a node to the cluster and returns its ID.
     ///
     /// # Errors
-    /// Either node rejects the request or is unreachable.
+    /// Fails if either node rejects the request or is unreachable.
     pub async fn meet(&self, new: &(String, u16)) -> Result<NodeId, String> {
         let id = self.id_of(new).await?;
         let (host, port) = new;
@@ -66,7 +66,7 @@ impl ClusterOverview {
     /// Treats a node as an empty primary without adding it to the cluster.
     ///
     /// # Errors
-    /// The node rejects the request or is unreachable.
+    /// Fails if the node rejects the request or is unreachable.
     pub async fn simulate_join(&mut self, new: &(String, u16)) -> Result<(), String> {
         let id = self.id_of(new).await?;
         if let Err(at) = self.primaries.binary_search_by_key(&id, |primary| primary.id) {
@@ -123,10 +123,10 @@ impl ClusterOverview {
     }
 }
 
-/// Sends a command to a node, and reads its reply.
+/// Sends a command to a node and reads the reply.
 ///
 /// # Errors
-/// The node is unreachable or replies with an error.
+/// Fails if the node is unreachable or replies with an error.
 pub(super) async fn send_command(
     arguments: &RebalanceArgs,
     (host, port): &(String, u16),
@@ -138,7 +138,7 @@ pub(super) async fn send_command(
 /// Parses a line of CLUSTER NODES. Returns `None` if the node is not a primary.
 ///
 /// # Errors
-/// The line is invalid, or one of its slots is already migrating.
+/// Fails if the line is invalid, or one of its slots is already migrating.
 fn parse_primary(line: &str) -> Result<Option<Primary>, String> {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let [id, address, flags, _, _, _, _, _, slots @ ..] = &words[..] else {

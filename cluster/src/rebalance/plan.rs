@@ -24,7 +24,7 @@ pub struct SlotMove {
 /// primaries differ by at most one.
 ///
 /// # Errors
-/// A slot has no owner, a primary with slots is unreachable, or no primaries would remain.
+/// Fails if a slot has no owner, a primary with slots is unreachable, or no primaries would remain.
 pub fn plan(primaries: &[Primary], drained: &[NodeId]) -> Result<Vec<SlotMove>, String> {
     if let Some(slot) = first_unassigned_slot(primaries) {
         return Err(format!("slot {slot} has no owner: run redis-cli --cluster fix"));

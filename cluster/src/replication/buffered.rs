@@ -28,7 +28,8 @@ impl BufferedRecords {
         self.bytes.iter().sum()
     }
 
-    /// Returns true if logs ending at `ends`, plus the buffered records, contain only complete writes.
+    /// Returns true if appending the buffered records to the logs, whose end offsets are `ends`, would leave
+    /// no write incomplete.
     pub(super) fn are_complete(&self, ends: &Offsets) -> bool {
         (0..RANGES).all(|range| self.required.is_met(range, ends[range] + self.bytes[range]))
     }

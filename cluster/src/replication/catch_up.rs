@@ -30,7 +30,7 @@ impl ScanBudget {
         self.bytes += bytes;
     }
 
-    /// Returns true, and resets the count, if it is time to yield.
+    /// Returns true if it is time to yield, in which case the count is reset.
     pub(super) fn is_spent(&mut self) -> bool {
         let spent = self.keys >= KEYS_MAX || self.bytes >= BYTES_MAX;
         if spent {
@@ -67,8 +67,8 @@ pub(super) async fn range_digests(keyspace: &Keyspace, range: usize) -> RangeDig
     RangeDigests { range, slots }
 }
 
-/// Compares a slot with the replica's digest. On a match, returns the end offset of the range's log. Holds
-/// the lock no longer than a dump would.
+/// Compares a slot with the replica's digest. If they match, returns the end offset of the range's log. The
+/// lock is held for no longer than it would take to dump the slot.
 pub(super) fn cut_if_equal(
     keyspace: &Keyspace,
     store: &Store,

@@ -32,7 +32,8 @@ use crate::node::Node;
 /// Number of keys after which a step ends (about 0.2 ms). Slots with more keys are split into chunks.
 pub(super) const KEYS_MAX: usize = 1_024;
 
-/// The equivalent byte limit. A larger value is still hashed under a single lock, as in a dump.
+/// Number of bytes after which a step ends. A value that exceeds this limit is still hashed without releasing
+/// the lock, as it is in a dump.
 pub(super) const BYTES_MAX: usize = 1024 * 1024;
 
 /// Maximum number of digests per step. The next step waits until all records covered by these digests have
@@ -60,7 +61,8 @@ pub(super) struct DigestSender {
 }
 
 impl DigestSender {
-    /// Starts at a random slot, because otherwise short-lived links would never reach the last slots.
+    /// Creates a sender that starts at a random slot. Otherwise, the last slots would never be checked on
+    /// short-lived links.
     pub(super) fn new() -> DigestSender {
         DigestSender { slot: Slot::wrapping(random_u64()), from: 0, due: Instant::now(), open: Vec::new() }
     }
@@ -116,8 +118,9 @@ impl DigestSender {
     }
 }
 
-/// The delay between steps needed to stay within [`SHARE`]. Elapsed time includes waiting for a CPU or lock,
-/// which is not work: a one-second stall must not pause digests for 100 seconds.
+/// Returns the delay between steps that is needed to stay within [`SHARE`]. The elapsed time includes time
+/// spent waiting for the CPU or a lock, which should not count as work. Otherwise, a one-second stall would
+/// pause digests for 100 seconds.
 fn throttle_delay(took: Duration, bytes: usize) -> Duration {
     took.min(WORK_MAX * (1 + bytes / BYTES_MAX) as u32) * SHARE
 }
@@ -169,7 +172,7 @@ impl DigestChunk {
         portion
     }
 
-    /// True if the digest covers no keys even though the slot has some.
+    /// Returns true if the digest covers no keys even though the slot is not empty.
     fn covers_no_keys(&self) -> bool {
         self.keys == 0 && self.held > 0
     }
@@ -315,8 +318,8 @@ mod tests {
         partition.remove(slot, position);
     }
 
-    /// Compares all chunks, calling `between` after each. Returns the number of mismatched chunks and of keys
-    /// covered.
+    /// Compares all chunks, calling `between` after each one. Returns the number of mismatched chunks and the
+    /// number of keys covered.
     fn compare_chunks(here: &Keyspace, there: &Keyspace, mut between: impl FnMut()) -> (usize, usize) {
         let slot = Slot::for_key(SLOT);
         let (mut from, mut differ, mut keys) = (0, 0, 0);
@@ -366,7 +369,7 @@ mod tests {
         }
 
         #[test]
-        fn stable_keys_are_covered_despite_churn(seed: u64, count in 2_000_u64..5_000) {
+        fn digests_include_unchanged_keys_while_other_keys_change(seed: u64, count in 2_000_u64..5_000) {
             let (here, there) = (Keyspace::new(seed, 0), Keyspace::new(seed ^ 1, 0));
             for number in 0..count {
                 put(&here, number, b"value");
@@ -390,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn throttle_delay_ignores_stalls() {
+    fn throttle_delay_is_capped_after_a_stall() {
         let ms = Duration::from_millis;
         assert_eq!(throttle_delay(ms(1), 0), ms(100));
         assert_eq!(throttle_delay(ms(200), 100 * BYTES_MAX), ms(20_000));

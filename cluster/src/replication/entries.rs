@@ -28,8 +28,8 @@ pub(crate) fn dump_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_repl
     (cut, entries)
 }
 
-/// Splits entries into one or more chunks of roughly `about` bytes. Frames have a size limit, and the
-/// receiver buffers each one in full.
+/// Splits entries into one or more chunks with a target size of `about` bytes. This is needed because frames
+/// have a size limit and the receiver buffers each frame in full.
 pub(crate) fn chunks(entries: &[u8], about: usize) -> impl Iterator<Item = &[u8]> {
     let mut rest = Some(entries);
     std::iter::from_fn(move || {

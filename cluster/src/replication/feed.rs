@@ -47,7 +47,7 @@ pub enum FeedError {
     /// The replica violated the protocol.
     #[error("the replica sent an unexpected message")]
     Protocol,
-    /// The replica stopped reading or sending for `repl-timeout`.
+    /// The replica has not read or sent any data within `repl-timeout`.
     #[error("no response within repl-timeout")]
     Silent,
     /// The replica has opened a newer link.
@@ -75,8 +75,8 @@ pub struct ReplicaState {
 ///
 /// # Errors
 ///
-/// [`FeedError::Ended`] if this node can no longer feed replicas. Another [`FeedError`] if the replica times
-/// out, reconnects or violates the protocol, or if the connection or store fails.
+/// Returns [`FeedError::Ended`] if this node can no longer serve replicas. Returns a different [`FeedError`]
+/// if the replica times out, reconnects or violates the protocol, or if the connection or store fails.
 pub async fn serve(
     node: &Arc<Node>,
     stream: &mut TcpStream,
@@ -211,7 +211,7 @@ impl<'f> Feed<'f> {
         Ok(written.map_err(|_| FeedError::Silent)??)
     }
 
-    /// Requests a heartbeat from a replica that is still behind.
+    /// Requests a heartbeat from a replica that is still catching up.
     fn request_heartbeat(&mut self) {
         PrimaryFrame::Generation { generation: 0, wanted: 0 }.encode(&mut self.output);
     }
@@ -343,7 +343,8 @@ impl<'f> Feed<'f> {
         }
     }
 
-    /// Queues new records for the replica's active ranges. Returns the latest generation they fully cover.
+    /// Queues new records for the replica's active ranges. Returns the latest generation whose records have
+    /// all been queued.
     fn queue_records(&mut self) -> Result<u64, FeedError> {
         let batch = self.follower.take()?;
         for run in &batch.runs {

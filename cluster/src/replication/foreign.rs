@@ -28,7 +28,7 @@ use crate::topology::PrimaryAddress;
 /// Heartbeat and reconnect interval.
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// After REPLICAOF NO ONE, the node drains its input until it has been idle this long.
+/// After REPLICAOF NO ONE, the node keeps reading from the link until no data has arrived for this long.
 const ARRIVED: Duration = Duration::from_millis(5);
 /// Maximum drain time.
 const ARRIVED_MAX: Duration = Duration::from_millis(200);
@@ -51,7 +51,8 @@ enum LinkError {
     Greeting(#[from] HandshakeError),
     #[error("no response within repl-timeout")]
     Silent,
-    /// A retry would fail the same way and cost the primary another snapshot.
+    /// A permanent failure. Retrying would fail in the same way and force the primary to create another
+    /// snapshot.
     #[error("the import has stopped: {0}")]
     Stopped(String),
 }
@@ -64,7 +65,7 @@ fn fatal_error(why: impl ToString) -> LinkError {
 ///
 /// # Errors
 ///
-/// [`HandshakeError::Foreign`] if the server does not support Redis replication.
+/// Returns [`HandshakeError::Foreign`] if the server does not support Redis replication.
 pub(super) async fn follow(
     node: &Node,
     store: &Store,
@@ -111,7 +112,7 @@ struct Follower<'f> {
 type FullSync = ((String, u64), Snapshot);
 
 impl<'f> Follower<'f> {
-    /// Connects and replicates until an error or role change.
+    /// Connects and replicates until an error occurs or the node's role changes.
     async fn run_link(
         &mut self,
         source: &PrimaryAddress,
@@ -305,8 +306,8 @@ impl Connection<'_> {
         Ok(())
     }
 
-    /// Sends a request. If the primary has disconnected, that is reported only after its last commands are
-    /// read.
+    /// Sends a request. If the primary has disconnected, the error is reported only after its remaining
+    /// commands have been read.
     async fn send(&mut self, words: &[&str]) -> Result<(), LinkError> {
         let mut request = Vec::new();
         write::request(&mut request, words);
@@ -314,7 +315,7 @@ impl Connection<'_> {
         timeout(self.patience, self.stream.write_all(&request)).await.map(drop).map_err(|_| LinkError::Silent)
     }
 
-    /// Signals to the primary that the snapshot is still loading, and lets the node shut down.
+    /// Signals to the primary that the snapshot is still loading, and gives the node a chance to shut down.
     async fn keep_alive(&mut self) {
         if self.sent_at.elapsed() >= PERIOD {
             self.sent_at = Instant::now();

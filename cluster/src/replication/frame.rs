@@ -1,8 +1,8 @@
 //! Frames exchanged in both directions on a replication link, after the initial request and its one-line
 //! reply.
 //!
-//! A frame is a one-byte kind, a four-byte length, and a payload. Numbers are little-endian. A length above
-//! [`FRAME_BYTES_MAX`] closes the connection.
+//! A frame consists of a one-byte type, a four-byte length, and a payload. Numbers are little-endian. The
+//! connection is closed if the length exceeds [`FRAME_BYTES_MAX`].
 
 use shared::limits::{ITEM_BYTES_MAX, RANGES, RECORD_BYTES_TARGET, SLOTS_PER_RANGE};
 use shared::slot::Slot;
@@ -16,7 +16,8 @@ pub const LINK_VERSION: u64 = 7;
 /// Frame header length, in bytes.
 pub const HEADER_BYTES: usize = 5;
 
-/// Maximum frame size in bytes: one record, which may hold a single maximum-size item.
+/// Maximum frame size in bytes. This is large enough for a record that contains a single item of the maximum
+/// size.
 pub const FRAME_BYTES_MAX: usize = ITEM_BYTES_MAX + RECORD_BYTES_TARGET + 4096;
 
 /// Ack length, in bytes.
@@ -25,10 +26,11 @@ pub const ACK_BYTES: usize = 24;
 /// Bytes per slot in [`RangeDigests`].
 const SLOT_DIGEST_BYTES: usize = 18;
 
-/// Maximum size of a frame from a replica, in bytes: one range's digests.
+/// Maximum size of a frame from a replica, in bytes. This is large enough for all the digests of one range.
 pub const RANGE_DIGESTS_BYTES_MAX: usize = 1 + SLOTS_PER_RANGE * SLOT_DIGEST_BYTES;
 
-/// Sentinel end offset for a range that is partial or has diverged on the replica. No real log ends here.
+/// Sentinel end offset for a range that is incomplete or has diverged on the replica. It is never a valid log
+/// offset.
 pub const INCOMPLETE: u64 = u64::MAX;
 
 /// The sync strategy for a range.
@@ -54,7 +56,7 @@ pub struct SlotDigest {
 pub enum PrimaryFrame<'a> {
     /// The first frame: the primary's log history and end offsets, and each range's sync mode.
     Plan {
-        /// Encoded by `persistence::History`.
+        /// The log history, encoded by `persistence::History`.
         history: &'a [u8],
         /// Log end offset for each range.
         ends: [u64; RANGES],
@@ -63,14 +65,14 @@ pub enum PrimaryFrame<'a> {
     },
     /// Records from a range's log.
     Records {
-        /// The range, 0 to 15.
+        /// The range index, from 0 to 15.
         range: usize,
         /// Complete records.
         bytes: &'a [u8],
     },
     /// Starts a range's full sync. Its log is streamed from `start`.
     Begin {
-        /// The range, 0 to 15.
+        /// The range index, from 0 to 15.
         range: usize,
         /// An offset in the range's log.
         start: u64,
@@ -94,7 +96,7 @@ pub enum PrimaryFrame<'a> {
     },
     /// Ends a range's full sync.
     End {
-        /// The range, 0 to 15.
+        /// The range index, from 0 to 15.
         range: usize,
     },
     /// The shard's owned and migrating slots. The replica persists this before acknowledging a later
@@ -102,9 +104,9 @@ pub enum PrimaryFrame<'a> {
     Shard {
         /// The epoch in which the primary claims the slots.
         config_epoch: u64,
-        /// Encoded by `SlotSet::to_wire`.
+        /// The shard's slots, encoded by `SlotSet::to_wire`.
         slots: &'a [u8; SlotSet::WIRE_BYTES],
-        /// In `nodes.conf` format, including slots migrating key by key.
+        /// The slot transfers in `nodes.conf` format, including slots that are being migrated key by key.
         transfers: &'a [u8],
     },
     /// The digest of a slot, or some of its keys, as of offset `cut` in the range's log.
@@ -134,7 +136,7 @@ pub enum PrimaryFrame<'a> {
 /// one of these frames for each range to be fully synced, in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeDigests {
-    /// The range, 0 to 15.
+    /// The range index, from 0 to 15.
     pub range: usize,
     /// Non-empty slots, in order.
     pub slots: Vec<(Slot, SlotDigest)>,
@@ -346,7 +348,7 @@ impl RangeDigests {
 ///
 /// # Errors
 ///
-/// [`FrameTooLarge`] if the payload exceeds `most` bytes.
+/// Returns [`FrameTooLarge`] if the payload exceeds `most` bytes.
 pub fn peek(bytes: &[u8], most: usize) -> Result<Option<(u8, usize)>, FrameTooLarge> {
     let Some((kind, rest)) = bytes.split_first() else { return Ok(None) };
     let Some((len, rest)) = rest.split_first_chunk() else { return Ok(None) };

@@ -1,5 +1,5 @@
-//! The handshake: a node connects to another, authenticates, and sends its request. A replica also reports
-//! its log state.
+//! The replication handshake, in which a node connects to a peer, authenticates, and sends its request. A
+//! replica also reports its log state.
 
 use std::io;
 use std::sync::Arc;
@@ -103,7 +103,8 @@ async fn exchange(
     }
 }
 
-/// Appends AUTH if this node has a password for other nodes. Returns true if it did.
+/// Appends an AUTH command if this node has a password for connecting to other nodes. Returns true if the
+/// command was appended.
 fn authenticate(node: &Node, request: &mut Vec<u8>) -> bool {
     let settings = node.settings();
     let setting = |name: &str| settings.get(name).unwrap_or_default();
@@ -155,8 +156,8 @@ fn parse_sync_reply(answer: &str) -> Option<(NodeId, Epoch)> {
     Some((primary.parse().ok()?, Epoch(term.parse().ok()?)))
 }
 
-/// This replica's end offset for each range. [`INCOMPLETE`] if the range's last sync was interrupted or it
-/// differs from the primary's, which forces a full sync.
+/// Returns this replica's end offset for each range. If a range's last sync was interrupted or its data
+/// differs from the primary's, the offset is [`INCOMPLETE`], which forces a full sync.
 fn local_offsets(node: &Node, store: &Store) -> Offsets {
     let mut ends = store.ends();
     let digests = &node.replication.digests;

@@ -1,7 +1,7 @@
 //! Applies the primary's frames to the log and keyspace.
 //!
-//! Records are appended verbatim and applied under a single per-range lock, which rewrites also take.
-//! Otherwise a dump between the two steps would miss writes that are already logged.
+//! Records are appended verbatim and applied while holding a single per-range lock, which log rewrites also
+//! acquire. Otherwise, a dump taken between the two steps would miss writes that are already logged.
 //!
 //! Outside cluster mode, a write can span several ranges. Its records are buffered until all parts arrive,
 //! then applied with all affected partitions locked. A full sync cannot keep writes atomic, so while it runs
@@ -101,7 +101,8 @@ pub(super) struct Ingester<'i> {
 }
 
 impl<'i> Ingester<'i> {
-    /// Starts from the primary's plan. `may_replace` allows the replica to discard data the primary lacks.
+    /// Starts ingesting frames according to the primary's sync plan. `may_replace` allows the replica to
+    /// discard data that the primary does not have.
     pub(super) fn begin(
         node: &'i Arc<Node>,
         store: &'i Store,

@@ -36,14 +36,14 @@ const BACKOFF_MS_MIN: u64 = 100;
 /// Maximum delay, in milliseconds.
 const BACKOFF_MS_MAX: u64 = 1_000;
 
-/// If no client is waiting, the replica acks after this many idle milliseconds.
+/// If no client is waiting, the replica sends an acknowledgment after being idle for this many milliseconds.
 const ACK_MS: u64 = 5;
 /// Maximum ack delay, in milliseconds.
 const ACK_MS_MAX: u64 = 1_000;
-/// A replica treats itself as having been suspended if an ack is this many milliseconds late, or if it reads
-/// nothing for this long and then receives multiple generations. The primary may have been killed in the
-/// meantime. The primary's kernel keeps delivering buffered bytes, but only until it receives a packet, so
-/// the replica withholds unrequested acks for [`ACK_MS_MAX`].
+/// A replica assumes that it was suspended if an ack is this many milliseconds late, or if it reads nothing
+/// for this long and then receives multiple generations. The primary may have been killed in the meantime. In
+/// that case, the primary's kernel keeps delivering buffered data, but stops as soon as it receives a packet.
+/// The replica therefore suppresses unsolicited acks for [`ACK_MS_MAX`].
 const STOPPED_MS: u64 = 100;
 
 /// After an election, the replica drains the old primary's data until the link is idle for this many
@@ -164,7 +164,7 @@ async fn sleep_or_role_change(roles: &mut watch::Receiver<ReplicationRole>, ms: 
     .await;
 }
 
-/// Connects to the primary, and reads its plan.
+/// Connects to the primary and reads its sync plan.
 async fn open<'l>(
     node: &'l Arc<Node>,
     store: &'l Store,
@@ -295,7 +295,7 @@ impl PrimaryLink<'_> {
         }
     }
 
-    /// Replicates from the primary until an error or role change.
+    /// Replicates from the primary until an error occurs or the node's role changes.
     async fn follow(
         &mut self,
         intake: &mut Ingester<'_>,
@@ -393,9 +393,9 @@ impl PrimaryLink<'_> {
         }
     }
 
-    /// Handles records, along with any already received for other ranges. If a client needs them on disk,
-    /// they are synced while being applied. This gives 1.13x the write throughput at QUORUM (50 clients at
-    /// pipeline 16 on two cores).
+    /// Handles a batch of records, along with any records already received for other ranges. If a client is
+    /// waiting for them to be persisted, they are synced to disk while they are being applied. This gives
+    /// 1.13x the write throughput at QUORUM (50 clients at pipeline depth 16 on two cores).
     fn handle_records(
         &mut self,
         intake: &mut Ingester<'_>,
@@ -441,7 +441,8 @@ impl PrimaryLink<'_> {
         self.unacknowledged = self.unacknowledged.map(|(generation, _)| (generation, now));
     }
 
-    /// Records that this node's data is a prefix of the primary's. Persisted before any ack.
+    /// Records that this node's data is a prefix of the primary's data. This state is persisted before any
+    /// acknowledgment is sent.
     fn mark_in_sync(&self) -> Result<(), ConnectionError> {
         if let (Some(bus), Some((_, term))) = (&self.node.bus, self.primary) {
             bus.execute(|engine, _, _| engine.mark_in_sync(term)).map_err(ConnectionError::Unsaved)?;

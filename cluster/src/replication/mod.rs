@@ -10,8 +10,8 @@
 //! - [`frame`]: link messages. `entries`: the encoding of slot entries within them.
 //! - [`digests`]: compares replica data with the primary's. `catch_up`: does the same during a full sync.
 //! - [`feed`]: the primary's side of a link.
-//! - [`link`]: the replica's side. `handshake`: the handshake. [`ingest`]: applies frames to the log and
-//!   keyspace. `buffered`: buffers partially received writes.
+//! - [`link`]: the replica's side of a link. `handshake`: connection setup. [`ingest`]: applies frames to the
+//!   log and keyspace. `buffered`: buffers partially received writes.
 //! - `foreign`: the link to a Redis or Valkey primary.
 
 mod buffered;

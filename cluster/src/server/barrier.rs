@@ -1,4 +1,4 @@
-//! Reply barriers: the only place that decides when a reply can be sent.
+//! Reply barriers. This module is solely responsible for deciding when a reply can be sent.
 //!
 //! A reply must remain valid even if a failure occurs later. [`ReplyDependencies`] collects the state that a
 //! batch's replies depend on and derives the [`Barrier`]s, which are the conditions that must hold before the
@@ -28,13 +28,14 @@ pub(super) struct ReplyDependencies {
     pub(super) unsynced_move: Option<u64>,
     /// The latest generation containing a write from this batch.
     wrote: Option<Generation>,
-    /// Set if the writes must reach the log first. True if they must be durable (`appendfsync always`); false
-    /// if they only need to be written, due to disk backpressure.
+    /// Set if the writes must reach the log before the replies are sent. The value is true if they must be
+    /// durable (`appendfsync always`), or false if the wait is due to disk backpressure and they only need to
+    /// be written.
     logged: Option<bool>,
 }
 
 impl ReplyDependencies {
-    /// Dependencies of an empty batch.
+    /// Creates an empty set of dependencies for a new batch.
     pub(super) fn new(promotions: u64) -> ReplyDependencies {
         ReplyDependencies { promotions, keys: false, unsynced_move: None, wrote: None, logged: None }
     }
@@ -106,10 +107,10 @@ pub(super) fn lease(node: &Node, promotions: u64) -> Option<Barrier> {
 pub(super) enum Barrier {
     /// The writes must be in the log.
     Log {
-        /// The generation that holds the writes.
+        /// The generation that contains the writes.
         generation: Generation,
-        /// True if the generation must be durable (`appendfsync always`). False if it only needs to be
-        /// written, due to disk backpressure.
+        /// True if the generation must be durable (`appendfsync always`). False if the wait is due to disk
+        /// backpressure and the generation only needs to be written.
         durable: bool,
         /// The node's promotion count when the commands ran.
         promotions: u64,
@@ -143,16 +144,17 @@ pub(super) enum Barrier {
 }
 
 impl Barrier {
-    /// The condition to check once this one holds.
+    /// Returns the next condition to check after this condition is met.
     pub(super) fn next(self, node: &Node) -> Option<Barrier> {
         // The other conditions check the lease themselves, or are followed by one that does.
         if let Barrier::Log { promotions, .. } = self { lease(node, promotions) } else { None }
     }
 
-    /// Waits until the condition holds.
+    /// Waits until the condition is met.
     ///
     /// # Errors
-    /// The condition failed or could not be confirmed in time. The replies are never sent.
+    /// Fails if the condition cannot be met or is not confirmed in time. In that case, the replies are never
+    /// sent.
     pub(super) async fn wait(self, node: &Node) -> Result<(), String> {
         match self {
             Barrier::Log { generation, durable, .. } => wait_logged(node, generation, durable).await,

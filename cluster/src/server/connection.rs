@@ -1,7 +1,7 @@
-//! A client connection: reads from the socket, runs every complete request, and replies with a single write.
-//! [`blocking`]: waits between requests. [`held_replies`]: holds back replies until their writes were sent to
-//! the replicas. [`socket`]: the node's end of the connection. [`unix`]: clients on the Unix socket.
-//! [`script_thread`]: slow scripts.
+//! A client connection, which reads from the socket, runs every complete request, and replies with a single
+//! write. [`blocking`]: handles waiting between requests. [`held_replies`]: delays replies until their writes
+//! have been sent to the replicas. [`socket`]: the server side of the connection. [`unix`]: Unix socket
+//! clients. [`script_thread`]: runs slow scripts.
 
 mod blocking;
 mod held_replies;
@@ -40,10 +40,10 @@ use crate::pubsub::outbox::OutboxPoll;
 /// Number of bytes of push messages to send per write.
 const PUSHED_BYTES: usize = 64 * 1024;
 
-/// Maximum size of replies deferred until other ready connections are read, in bytes.
+/// Maximum number of reply bytes that can be deferred while the worker reads from other ready connections.
 const DEFERRED_BYTES_MAX: usize = 4 * 1024;
 
-/// Timeout for sending a rejection to a client, in milliseconds.
+/// Timeout for sending the error reply to a rejected client, in milliseconds.
 const REFUSAL_MS: u64 = 1_000;
 
 /// The reason a connection closed.
@@ -120,7 +120,7 @@ async fn handshake(stream: &mut TcpStream) -> io::Result<()> {
     done.unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake timed out")))
 }
 
-/// Returns the reason to reject a new connection, if any.
+/// Returns the reason for rejecting a new connection, if any.
 pub(super) fn rejection_reason(node: &Node, peer: SocketAddr) -> Option<&'static [u8]> {
     let config = node.config();
     if node.clients.len() >= config.maxclients {
@@ -145,12 +145,13 @@ struct Connection {
     node: Arc<Node>,
     stream: Socket,
     session: Session,
-    /// An incomplete request, or input following a blocked one. Usually empty, since requests are read into
-    /// the scratch buffers.
+    /// An incomplete request, or input received after a blocked request. This is usually empty, since
+    /// requests are read into the scratch buffers.
     input: Vec<u8>,
-    /// Length `input` must reach before decoding is retried.
+    /// The length that `input` must reach before decoding is retried.
     needed: usize,
-    /// Replies the socket did not accept immediately. The first `sent` bytes are already sent.
+    /// Replies that could not be written to the socket immediately. The first `sent` bytes have already been
+    /// written.
     output: Vec<u8>,
     sent: usize,
     /// True to close the connection once `output` is sent.
@@ -164,7 +165,7 @@ struct Connection {
 }
 
 impl Drop for Connection {
-    /// Unregisters the client and clears its WATCH on any exit, including a panic in a command.
+    /// Unregisters the client and unwatches its keys whenever the connection ends, even if a command panics.
     fn drop(&mut self) {
         self.session.watch.clear(&self.node.keyspace);
         if self.unsent.is_some() {
@@ -207,7 +208,7 @@ impl Connection {
         }
     }
 
-    /// Reads, executes and writes until idle or until a request blocks.
+    /// Reads requests, executes them and writes the replies until the connection is idle or a request blocks.
     fn poll_batches(&mut self, cx: &mut Context<'_>) -> Poll<Result<Suspension, CloseReason>> {
         loop {
             self.check_limit()?;
@@ -235,7 +236,7 @@ impl Connection {
         }
     }
 
-    /// Runs buffered requests, reading some first if needed.
+    /// Runs buffered requests, reading from the socket first if needed.
     fn poll_requests(&mut self, cx: &mut Context<'_>) -> Poll<Result<Suspension, CloseReason>> {
         SCRATCH.with_borrow_mut(|scratch| {
             scratch.clear();
@@ -324,8 +325,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Runs every complete request in `input`, up to [`BATCH_REPLY_BYTES_MAX`] of replies. Returns the bytes
-    /// consumed and the event the last request is blocked on.
+    /// Runs the complete requests in `input`, stopping when the replies reach [`BATCH_REPLY_BYTES_MAX`]
+    /// bytes. Returns the number of bytes consumed and the event that the last request is blocked on.
     fn run_requests(&mut self, input: &[u8], scratch: &mut Scratch) -> (usize, Suspension) {
         access::refresh(&self.node, &mut self.session);
         let mut batch = RequestBatch::new(&self.node, time::now_ms());
@@ -407,7 +408,7 @@ impl Connection {
     }
 
     /// Sends pending replies and push messages. The outbox is drained only as fast as the client reads, so
-    /// the outbox limit caps the amount of pending messages.
+    /// the outbox limit caps the total size of pending messages.
     fn poll_pushes(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         loop {
             let flushed = self.poll_flush(cx)?;

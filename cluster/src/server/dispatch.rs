@@ -42,7 +42,8 @@ pub(super) enum DispatchResult {
     Ran { bytes: usize },
     /// A request was executed and is now blocked. `bytes` is its length.
     Blocked { bytes: usize, on: BlockReason },
-    /// No complete request. Retry decoding once the input has this many bytes.
+    /// The input does not contain a complete request. Decoding should be retried once the input has this many
+    /// bytes.
     Incomplete { needed: usize },
     /// Close the connection after sending its replies.
     Close,
@@ -55,7 +56,7 @@ pub(super) enum RequestOutcome {
     Done,
     Blocked(BlockReason),
     Close,
-    /// Not executed. Retried once the forwarded requests complete.
+    /// The request was not executed and will be retried once the forwarded requests complete.
     Later,
 }
 
@@ -435,7 +436,7 @@ impl<'b> RequestBatch<'b> {
         )
     }
 
-    /// Returns how long a request may wait, as a deadline, if it was rejected only because this primary is
+    /// Returns the deadline until which a request can wait if it was rejected only because this primary is
     /// handing over its role. After the handover, the request goes to the new primary.
     #[cold]
     fn handover_deadline(&self, error: &CommandError) -> Option<Instant> {
@@ -446,7 +447,7 @@ impl<'b> RequestBatch<'b> {
         (handed_over && paused.until > Instant::now()).then_some(paused.until)
     }
 
-    /// Frees memory for a command that needs it, once per batch.
+    /// Frees memory if the command requires it. This is done at most once per batch.
     #[inline]
     pub(super) fn ensure_memory(
         &mut self,
@@ -461,7 +462,8 @@ impl<'b> RequestBatch<'b> {
         if self.has_room { Ok(()) } else { Err(CommandError::OutOfMemory) }
     }
 
-    /// Resolves a request's command and route, or returns why it is rejected. Counts rejections.
+    /// Resolves a request's command and route. If the request is rejected, counts the rejection and returns
+    /// the reason.
     #[inline]
     fn admit(
         &mut self,

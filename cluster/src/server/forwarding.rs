@@ -231,8 +231,8 @@ impl RequestBatch<'_> {
         Some(out)
     }
 
-    /// Rejects a keyspace-wide command if other nodes hold keys. A proxy client would mistake this node's
-    /// keys for the full set.
+    /// Rejects a keyspace-wide command if other nodes also store keys, because a proxy client would mistake
+    /// this node's keys for the entire keyspace.
     pub(super) fn check_covers_cluster(
         &self,
         spec: &CommandSpec,
@@ -251,7 +251,7 @@ impl RequestBatch<'_> {
         )))
     }
 
-    /// True if this node has all of a slot's keys, as owner or replica.
+    /// Returns true if this node has all of a slot's keys, either as the slot's owner or as a replica.
     fn has_all_keys(&self, slot: Slot) -> bool {
         self.node.view.is_mine(slot) || self.node.view.follows(slot)
     }
@@ -282,7 +282,7 @@ impl RequestBatch<'_> {
     /// Handles session commands that also affect other nodes. Returns `None` for other commands.
     ///
     /// # Errors
-    /// The other node cannot execute the command.
+    /// Fails if the other node cannot execute the command.
     pub(super) fn forward_session(
         &mut self,
         spec: &CommandSpec,
@@ -399,7 +399,7 @@ impl RequestBatch<'_> {
         }
     }
 
-    /// Records a rejected request's slot on a shared connection from a forwarding node.
+    /// Records the slot of a request that was rejected on a shared forwarding connection.
     #[cold]
     pub(super) fn record_rejection(args: &Args<'_>, error: &CommandError, session: &mut Session) {
         let Some(forwarded) = session.forwarded.as_mut().filter(|_| error.is_redirection()) else { return };

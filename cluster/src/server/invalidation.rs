@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_slot_has_a_key() {
+    fn generated_keys_cover_every_slot() {
         assert!(all_slots().iter().map(|slot| Slot::for_key(&slot.key)).eq(Slot::all()));
     }
 }

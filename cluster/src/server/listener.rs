@@ -1,4 +1,4 @@
-//! Accepts connections and distributes them to workers round-robin.
+//! Accepts connections and distributes them to workers in round-robin order.
 
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
@@ -26,12 +26,12 @@ pub struct ListenError {
     pub source: std::io::Error,
 }
 
-/// Binds a port on every configured address in the current runtime. For port 0, the OS picks one for the
-/// first address and the rest reuse it. Returns the bound port.
+/// Binds a port on every configured address in the current runtime. If the port is 0, the OS assigns a port
+/// for the first address, and the other addresses use the same port. Returns the bound port.
 ///
 /// # Errors
 ///
-/// [`ListenError`] if an address cannot be bound, unless it is optional (prefixed with `-`).
+/// Returns [`ListenError`] if an address cannot be bound, unless it is optional (prefixed with `-`).
 pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), ListenError> {
     let mut port = port;
     let mut listeners = Vec::new();
@@ -60,7 +60,7 @@ pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), Liste
     Ok((listeners, port))
 }
 
-/// Binds `http-port` like [`bind`], if it is set.
+/// Binds `http-port`, if it is set, in the same way as [`bind`].
 ///
 /// # Errors
 ///
@@ -73,7 +73,8 @@ pub fn bind_http(config: &Config) -> Result<Vec<TcpListener>, ListenError> {
 ///
 /// # Errors
 ///
-/// [`ListenError`] if another process is listening there or the socket cannot be created.
+/// Returns [`ListenError`] if another process is already listening on the path or the socket cannot be
+/// created.
 pub fn bind_unix(config: &Config) -> Result<Option<UnixListener>, ListenError> {
     let Some(path) = &config.unix_socket else { return Ok(None) };
     let failed = |source| ListenError { kind: "Unix", address: path.display().to_string(), source };

@@ -31,7 +31,7 @@ pub(super) enum CallError {
 }
 
 impl CallError {
-    /// True if the command may have run anyway.
+    /// Returns true if the command may have run despite the error.
     pub(super) fn may_have_run(&self) -> bool {
         let CallError::Refused(error) = self else { return true };
         error.detail().starts_with("cluster-proxy: the outcome is unknown")
@@ -56,7 +56,8 @@ pub(super) struct LocalClient {
 
 impl LocalClient {
     /// Connects on behalf of a client at `peer` that reached the node at `local`. These addresses appear in
-    /// CLIENT LIST and the slow log. Without a `user`, it is an internal client with full permissions.
+    /// CLIENT LIST and the slow log. If no `user` is given, the client is treated as internal and has full
+    /// permissions.
     pub(super) fn open(
         node: &Arc<Node>,
         peer: SocketAddr,

@@ -7,7 +7,8 @@
 //!   other nodes. `prefetch`: prefetches memory for upcoming requests. `timing`: command timing. [`blocked`]:
 //!   events that block a client. `pause`: the commands blocked by CLIENT PAUSE.
 //! - `barrier`: decides when a reply can be sent. `scratch`: buffers shared by a worker's connections.
-//! - `http`: the HTTP port. `invalidation`: deletes keys by pattern. `local_client`: runs commands for both.
+//! - `http`: the HTTP port. `invalidation`: deletes keys by pattern. `local_client`: the in-process client
+//!   that these two modules use to run commands.
 //! - [`session`]: connection state. [`tracking`]: client-side cache invalidation. [`monitor`]: MONITOR.
 //! - [`scripting`]: Lua scripts and functions.
 //! - [`command`]: connection and server commands, and the command table.

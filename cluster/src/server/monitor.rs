@@ -8,7 +8,7 @@ use crate::node::{Node, redaction};
 /// The sender of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Caller {
-    /// The session's client, including inside a transaction.
+    /// The session's client sent the request, either directly or as part of a transaction.
     Client,
     /// A script run by the session's client.
     Script,
@@ -18,7 +18,7 @@ pub enum Caller {
 ///
 /// # Errors
 ///
-/// Called inside a transaction.
+/// Fails if called inside a transaction.
 pub fn monitor(
     context: &mut SessionContext<'_>,
     _: Args<'_>,
@@ -32,7 +32,8 @@ pub fn monitor(
     Ok(())
 }
 
-/// Sends a request to any monitors. Call before executing it. Never blocks or takes a partition lock.
+/// Sends a request to all MONITOR clients. Call this before executing the request. This function never blocks
+/// or takes a partition lock.
 #[inline]
 pub fn feed(node: &Node, session: &Session, found: ResolvedCommand, args: &Args<'_>, caller: Caller) {
     if node.monitors.any() {

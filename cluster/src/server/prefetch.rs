@@ -19,7 +19,8 @@ use crate::keyspace::Keyspace;
 /// cache when the request runs.
 const GROUP: usize = 16;
 
-/// Larger requests are not prefetched, since parsing them costs more than the stall.
+/// Size limits for prefetching. Larger requests are skipped, since parsing them costs more than the memory
+/// stall that prefetching would avoid.
 const BOUNDS: RequestLimits =
     RequestLimits { args_max: 8, bulk_bytes_max: 16 * 1024, unauthenticated: false };
 
@@ -31,7 +32,7 @@ pub(super) struct Prefetch {
 }
 
 impl Prefetch {
-    /// Called before each request with its length. `input` starts at that request.
+    /// Called before each request, with the request's length. `input` starts at that request.
     #[inline]
     pub(super) fn before_request(
         &mut self,
@@ -48,7 +49,7 @@ impl Prefetch {
     }
 }
 
-/// Prefetches for the leading requests in `input` and returns their count.
+/// Prefetches memory for the first requests in `input` and returns the number of requests covered.
 fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) -> usize {
     let mut hashes: [Option<(Slot, u64)>; GROUP] = [None; GROUP];
     let (mut count, mut rest) = (0, input);

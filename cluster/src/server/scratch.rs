@@ -51,7 +51,7 @@ impl Scratch {
 }
 
 thread_local! {
-    /// Never borrowed across an await.
+    /// The worker's scratch buffers, which are never borrowed across an await point.
     pub(super) static SCRATCH: RefCell<Scratch> = RefCell::new(Scratch::new());
 }
 
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn buffers_recover_after_panic() {
+    fn buffers_are_usable_after_a_panic() {
         let mut scratch = Scratch::new();
         drop(std::mem::take(&mut scratch.input));
         scratch.clear();

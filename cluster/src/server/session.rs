@@ -33,7 +33,7 @@ pub struct Session {
     pub protocol: Protocol,
     /// True if the client has authenticated or no password is set.
     pub authenticated: bool,
-    /// The session's user, unless unrestricted. Kept up to date by [`super::access`].
+    /// The session's user, or `None` if the user has no restrictions. Kept up to date by [`super::access`].
     pub rights: Option<Arc<AclUser>>,
     /// The user table version that `rights` was loaded from; 0 before the first batch.
     pub users_version: u64,
@@ -59,7 +59,7 @@ pub struct Session {
     pub replies: ReplyMode,
     /// ASKING (valid for the next command) and READONLY.
     pub flags: ClientFlags,
-    /// CLIENT CONSISTENCY. Defaults to the `consistency` setting.
+    /// The level set by CLIENT CONSISTENCY. Defaults to the `consistency` setting.
     pub asked_consistency: Option<Consistency>,
     /// The current batch's consistency level.
     pub consistency: Consistency,
@@ -71,7 +71,7 @@ pub struct Session {
     pub forwarded: Option<Box<ForwardedSession>>,
     /// True to forward requests regardless of `cluster-proxy`, for clients that cannot follow MOVED.
     pub always_forwards: bool,
-    /// Writes made on other nodes, which WAIT and WAITAOF query.
+    /// Tracks writes that were executed on other nodes, for use by WAIT and WAITAOF.
     pub written: ForwardedWrites,
     /// Maximum number of requests per forwarded batch.
     pub forwarded_together_max: usize,
@@ -116,7 +116,7 @@ pub struct Transaction {
     pub queue: Vec<(ResolvedCommand, OwnedRequest)>,
     /// Total request size, in bytes.
     pub bytes: usize,
-    /// The database after the last queued SELECT that will succeed.
+    /// The database selected by the last valid SELECT in the queue.
     pub database: Option<Database>,
     /// True if a request was rejected while being queued, in which case EXEC aborts the transaction.
     pub failed: bool,

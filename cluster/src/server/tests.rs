@@ -19,7 +19,7 @@ fn panicking_command(_: &mut KeyContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> 
 }
 
 #[test]
-fn panic_drops_only_the_affected_client() {
+fn panic_disconnects_only_the_affected_client() {
     let folder = TestDir::new("panic");
     let mut settings = RawSettings::default();
     settings.put("port", &["0"]).unwrap();

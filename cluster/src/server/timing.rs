@@ -30,7 +30,7 @@ pub(super) struct CommandTiming {
     since: Instant,
     /// The statistics row of the last command.
     row: Option<usize>,
-    /// Number of calls to the last command after the time in `since`.
+    /// Number of times the most recent command has been called since the time stored in `since`.
     calls: u64,
     /// True if every command is timed individually.
     precise: bool,
@@ -100,7 +100,7 @@ impl CommandTiming {
         took
     }
 
-    /// The last command's row plus one, or 0 if none.
+    /// Returns the last command's row index plus one, or 0 if no command has run.
     pub(super) fn last_command(&self) -> usize {
         self.row.map_or(0, |row| row + 1)
     }

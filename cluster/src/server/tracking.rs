@@ -41,7 +41,7 @@ pub enum TrackingMode {
 pub struct Tracking {
     /// The tracking mode. Never changes to or from [`TrackingMode::Broadcast`].
     pub(super) mode: TrackingMode,
-    /// True after CLIENT CACHING, for the next command or transaction.
+    /// True if CLIENT CACHING is in effect for the next command or transaction.
     pub(super) caching: bool,
     pub(super) pushes: Arc<InvalidationSender>,
 }
@@ -162,8 +162,8 @@ impl Tracking {
         }
     }
 
-    /// Tracks the keys a command reads. Call before executing it, so a concurrent change causes a spurious
-    /// push rather than a missed one.
+    /// Tracks the keys that a command reads. Call this before executing the command, so that a concurrent
+    /// change causes a spurious invalidation rather than a missed one.
     #[cold]
     pub(super) fn track_before_run(&self, spec: &CommandSpec, args: &Args<'_>) {
         self.for_each_read_key(spec, args, |slot, name| {

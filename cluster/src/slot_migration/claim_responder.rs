@@ -1,4 +1,5 @@
-//! The old owner's side of a claim (`engine/slots/claim`): releases slots that were migrated key by key.
+//! Handles slot claims on the previous owner (`engine/slots/claim`) by releasing slots that were migrated key
+//! by key.
 
 use std::sync::Arc;
 

@@ -1,5 +1,6 @@
-//! The new owner's side of a claim (`engine/slots/claim`): claims slots that were migrated key by key. Slots
-//! arriving close together are claimed in one batch, with one fsync and one message per node.
+//! Handles slot claims on the new owner (`engine/slots/claim`), which claims slots that were migrated key by
+//! key. Slots that arrive at about the same time are claimed in one batch, with one fsync and one message per
+//! node.
 
 use std::sync::Arc;
 

@@ -33,7 +33,8 @@ const HANDOVER_MS: u64 = 5_000;
 /// Approximate number of bytes buffered per write.
 const WRITE_BYTES: usize = 256 * 1024;
 
-/// The handover starts once fewer bytes than this are written while the target applies the previous batch.
+/// The catch-up threshold, in bytes. The handover starts when less than this amount is written in the time
+/// that the target takes to apply the previous batch.
 const CAUGHT_UP_BYTES: usize = 128 * 1024;
 
 /// Sentinel offset for a slot whose entries have not been sent yet. Writes to that slot are skipped.
@@ -104,7 +105,7 @@ pub(super) async fn run(node: &Arc<Node>, bus: &Arc<Bus>, job: &Arc<MigrationJob
     job.set_state(MigrationState::Success);
 }
 
-/// Waits until ownership of the handed-over slots is resolved.
+/// Waits until it is known which node owns the slots after the handover.
 async fn wait_for_outcome(node: &Node, bus: &Bus, job: &MigrationJob) {
     let mut changes = node.view.changes();
     let unsaved = bus.execute(|engine, _, _| engine.detach_transfer(job.id));
@@ -249,8 +250,8 @@ impl Export<'_> {
         Ok(())
     }
 
-    /// Streams writes until the target is nearly caught up and has persisted everything earlier, keeping the
-    /// handover short.
+    /// Streams writes until the target has nearly caught up and has persisted all earlier data. This keeps
+    /// the handover short.
     async fn catch_up(&mut self) -> Result<(), ExportError> {
         let mut durable = false;
         loop {
@@ -263,7 +264,7 @@ impl Export<'_> {
         }
     }
 
-    /// Queues new writes for slots whose entries were sent. Returns their size in bytes.
+    /// Queues new writes for slots whose entries have already been sent. Returns the number of bytes queued.
     fn queue_writes(&mut self) -> Result<usize, ExportError> {
         let before = self.output.len();
         let (cuts, output) = (&self.cuts, &mut self.output);
@@ -279,7 +280,8 @@ impl Export<'_> {
         Ok(bytes)
     }
 
-    /// Hands the slots over. From here on, ownership is unknown until the target responds.
+    /// Hands the slots over to the target. From this point on, their owner is unknown until the target
+    /// responds.
     async fn hand_over(&mut self, bus: &Bus) -> Result<(), ExportError> {
         let job = self.job;
         let order = bus.execute(|engine, _, _| engine.hand_off_slots(job.id, job.slots.clone(), job.target));

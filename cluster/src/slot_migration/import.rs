@@ -55,7 +55,7 @@ pub enum ImportError {
     /// The source sent an unexpected frame.
     #[error("the source sent {0}")]
     Protocol(&'static str),
-    /// The source sent nothing for `repl-timeout`.
+    /// The source did not send any data within `repl-timeout`.
     #[error("no data from the source within repl-timeout")]
     Silent,
     /// This node cannot currently accept the slots.
@@ -67,8 +67,8 @@ pub enum ImportError {
 ///
 /// # Errors
 ///
-/// [`ImportError`] if the source times out or violates the protocol, the connection or store fails, or this
-/// node cannot accept the slots now. The reason is sent to the source if possible.
+/// Returns [`ImportError`] if the source times out or violates the protocol, the connection or store fails,
+/// or this node cannot currently accept the slots. The reason is sent to the source if possible.
 pub async fn serve(
     node: &Arc<Node>,
     stream: &mut TcpStream,
@@ -116,7 +116,8 @@ pub async fn serve(
     ended
 }
 
-/// Guards the slots being imported. Deletes their local data if dropped before taking ownership.
+/// A guard for the slots being imported. If it is dropped before this node takes ownership of the slots,
+/// their local data is deleted.
 struct ImportGuard<'c> {
     node: &'c Arc<Node>,
     bus: &'c Bus,
@@ -268,7 +269,7 @@ impl<'i> Import<'i> {
         KeyspaceReplay { keyspace: &self.node.keyspace, pubsub: &self.node.pubsub, clock: self.clock }
     }
 
-    /// Waits for the disk, if it is slower than the source.
+    /// Waits for the disk to catch up if the source is sending data faster than it can be written.
     async fn apply_backpressure(&mut self) -> Result<(), ImportError> {
         let Some(store) = self.node.log.store() else { return Ok(()) };
         if std::mem::take(&mut self.backpressure) { Ok(store.wait_written(self.last).await?) } else { Ok(()) }
@@ -284,7 +285,7 @@ impl<'i> Import<'i> {
         self.respond(&TargetFrame::Ack).await
     }
 
-    /// Takes ownership of the slots, whose data is already acknowledged.
+    /// Takes ownership of the slots after their data has been acknowledged.
     async fn take_ownership(&mut self, given: Epoch) -> Result<(), ImportError> {
         let job = self.job;
         self.job.set_state(MigrationState::HandingOver);

@@ -1,8 +1,8 @@
 //! MIGRATE: moves individual keys to another node.
 //!
 //! A key is deleted locally only once it is equally durable on the target: if this node keeps a log, the key
-//! must be on the target's disk. Redis deletes it as soon as the target has it in memory, so a target crash
-//! loses the key.
+//! must be on the target's disk. Redis deletes the key as soon as the target has it in memory, so the key is
+//! lost if the target crashes.
 //!
 //! For a migrating slot, the reply is sent as soon as the target has the keys in memory, as in Redis. The
 //! keys remain in flight until the target has persisted them, and clients that access them are blocked. The
@@ -26,7 +26,7 @@ use crate::slot_migration::{wait_for_in_flight_keys, wait_moves_persisted};
 /// Maximum number of keys per batch.
 const BATCH_KEYS_MAX: usize = 128;
 
-/// Keys to move, and their target.
+/// The keys to migrate and the node to send them to.
 pub struct Migration {
     /// The target node.
     pub target: MigrationTarget,

@@ -8,7 +8,8 @@
 //!
 //! # Layout
 //!
-//! - [`export`]: the source's side. [`import`]: the target's side. [`frame`]: the frames between them.
+//! - [`export`]: the source side of a migration. [`import`]: the target side. [`frame`]: the frames that the
+//!   two nodes exchange.
 //! - [`claims`]: the new owner's side of a key-by-key migration (`CLUSTER SETSLOT`, `MIGRATE`).
 //!   [`claim_responder`]: the old owner's side. [`migrate_keys`]: MIGRATE.
 //!
@@ -58,7 +59,7 @@ pub fn purge_slot(node: &Node, slot: Slot) {
     }
 }
 
-/// Deletes exported slots' data, a few slots at a time.
+/// Deletes the data of exported slots, a few slots at a time.
 pub fn purge_slots(node: &Arc<Node>, slots: SlotSet) {
     slots.iter().for_each(|slot| {
         node.slot_migrations.emptied.lock().insert(slot);
@@ -122,7 +123,7 @@ pub async fn complete_transfers(node: Arc<Node>) {
 /// eligible for failover.
 ///
 /// # Errors
-/// `timeout` expired, or this node is no longer a primary.
+/// Fails if `timeout` expires or this node is no longer a primary.
 async fn wait_saved(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
     let generation = store.generation();
@@ -161,7 +162,7 @@ async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), St
 /// eligible for failover.
 ///
 /// # Errors
-/// `timeout` expired, or this node is no longer a primary.
+/// Fails if `timeout` expires or this node is no longer a primary.
 pub(crate) async fn wait_moves_persisted(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(bus) = &node.bus else { return Ok(()) };
     let text = bus.unsynced.latest().unwrap_or(0);
@@ -179,7 +180,7 @@ pub(crate) async fn wait_moves_persisted(node: &Node, timeout: Duration) -> Resu
 /// which keys have moved.
 ///
 /// # Errors
-/// `timeout` expired, or this node is no longer a primary.
+/// Fails if `timeout` expires or this node is no longer a primary.
 pub(crate) async fn wait_departures_replicated(node: &Node, timeout: Duration) -> Result<(), String> {
     let feeds = &node.replication.feeds;
     if let Some(departures) = feeds.unconfirmed_departures() {

@@ -7,7 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::process::{Command, Stdio};
 
-/// Set in the daemon's environment.
+/// An environment variable that marks the process as the daemon.
 pub const MARK: &str = "RUSTIDOCS_NODE_IN_BACKGROUND";
 
 /// The line the daemon prints to stdout once its node accepts clients.
@@ -16,7 +16,7 @@ const READY: &str = "rustidocs-node is ready to accept connections";
 /// Relaunches this binary in the background with the same arguments and waits until it accepts clients.
 ///
 /// # Errors
-/// Returns the node's last output if it exits before becoming ready.
+/// Fails with the node's last output if the node exits before becoming ready.
 pub fn start() -> Result<(), String> {
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     let mut command = Command::new(program);
@@ -37,7 +37,7 @@ pub fn start() -> Result<(), String> {
 /// Detaches from the controlling terminal.
 ///
 /// # Errors
-/// The OS error message.
+/// Returns the OS error message on failure.
 pub fn detach_terminal() -> Result<(), String> {
     rustix::process::setsid().map(drop).map_err(|error| format!("cannot detach from the terminal: {error}"))
 }

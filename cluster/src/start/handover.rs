@@ -9,7 +9,8 @@ use crate::engine::failover::handover::HANDOVER_MS;
 /// Interval between handover requests to the replica.
 const OFFER_EVERY: Duration = Duration::from_millis(20);
 
-/// Grace period for final messages: redirects to waiting clients and notifications to other nodes.
+/// Grace period for sending the final redirects to waiting clients and the final notifications to other
+/// nodes.
 const LAST_WORDS: Duration = Duration::from_millis(100);
 
 /// Hands each primary's role over to a replica where possible, taking at most [`HANDOVER_MS`] per primary.

@@ -4,9 +4,9 @@
 //!
 //! - [`effects`]: applies the cluster engine's state changes to the node.
 //! - [`redis_files`]: imports Redis and Valkey data files.
-//! - [`local`]: a self-forming cluster in a single process.
-//! - [`daemon`]: reports to the parent process. [`signals`]: termination signals. [`handover`]: primary
-//!   handover on shutdown.
+//! - [`local`]: runs an automatically configured cluster in a single process.
+//! - [`daemon`]: reports to the parent process. [`signals`]: handles termination signals. [`handover`]: hands
+//!   the primary role over to a replica on shutdown.
 
 pub mod daemon;
 mod effects;
@@ -90,7 +90,7 @@ pub enum NodeError {
     /// One of the node's files could not be read or written.
     #[error("{path}: {source}")]
     File {
-        /// The file.
+        /// The path to the file.
         path: PathBuf,
         /// The underlying OS error.
         source: std::io::Error,
@@ -102,8 +102,8 @@ impl RunningNode {
     ///
     /// # Errors
     ///
-    /// [`NodeError`] if a setting or certificate is invalid, Redis files cannot be imported, or a port, file,
-    /// thread, the log or the cluster bus cannot be set up.
+    /// Returns [`NodeError`] if a setting or certificate is invalid, if Redis files cannot be imported, or if
+    /// the node cannot set up a port, a file, a thread, the log or the cluster bus.
     pub fn start(settings: RawSettings) -> Result<RunningNode, NodeError> {
         let config =
             Config::from_settings(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
@@ -238,7 +238,7 @@ impl RunningNode {
     ///
     /// # Errors
     ///
-    /// [`NodeError::Log`] if the log cannot be written and synced.
+    /// Returns [`NodeError::Log`] if the log cannot be written and synced.
     pub fn stop(self) -> Result<(), NodeError> {
         self.node.workers.stop();
         if let Some(bus) = &self.node.bus

@@ -1,7 +1,8 @@
 //! Redis and Valkey data files in the node's directory. They are imported once and never modified.
 //!
-//! A marker in the log directory lists the files. It is named `importing` until all their data is persisted,
-//! then `imported`. If startup finds `importing`, the import restarts.
+//! A marker file in the log directory lists the files. The marker is named `importing` until all their data
+//! is persisted, and is then renamed to `imported`. If the node finds `importing` at startup, it restarts the
+//! import.
 
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
@@ -23,13 +24,14 @@ use crate::log::damage;
 use crate::node::Node;
 use crate::rdb::file::{self, Snapshot, SnapshotReader, quoted};
 
-/// Extensions of the files Redis 7 keeps in `appenddirname`. No store file uses them.
+/// Extensions of the files that Redis 7 stores in `appenddirname`. The store's own files never use these
+/// extensions.
 const ENDINGS: [&str; 3] = ["manifest", "aof", "rdb"];
 
-/// Trailing bytes used to fingerprint a file. A snapshot ends with its checksum.
+/// Number of trailing bytes used to fingerprint a file. In a snapshot, these include the checksum.
 const TAIL_BYTES: u64 = 4_096;
 
-/// Leading bytes of a snapshot that contain its creation time.
+/// Number of bytes to read from the start of a snapshot to find its creation time.
 const HEAD_BYTES: u64 = 256;
 
 /// Minimum time allowed for writing a snapshot, in seconds.
@@ -55,8 +57,8 @@ fn error_for<E: ToString>(path: &Path) -> impl Fn(E) -> ImportError {
 ///
 /// # Errors
 ///
-/// A file is corrupt or contains unsupported data, or this node already has other data. The import is
-/// discarded and the node must not start.
+/// Fails if a file is corrupt or contains unsupported data, or if this node already has other data. In that
+/// case, the import is discarded and the node must not start.
 pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let config = node.config();
     let (files, folder) = (find(&config), damage::log_dir(&config));
@@ -134,7 +136,7 @@ fn has_data(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|file| !file.is_dir() && file.len() > 0)
 }
 
-/// Returns a line that identifies a file, even in a copy of the directory.
+/// Returns a one-line fingerprint of a file. The fingerprint does not change when the directory is copied.
 fn fingerprint(path: &Path) -> io::Result<String> {
     let (mut file, mut tail) = (fs::File::open(path)?, Vec::new());
     let size = file.metadata()?.len();
@@ -210,7 +212,7 @@ fn mtime_s(path: &Path) -> Option<u64> {
     Some(fs::metadata(path).ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
 }
 
-/// Returns when a file's snapshot was taken, in Unix seconds.
+/// Returns the time at which the snapshot in a file was taken, in Unix seconds.
 fn snapshot_time_s(path: &Path) -> Option<u64> {
     let mut head = Vec::new();
     fs::File::open(path).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;

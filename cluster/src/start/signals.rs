@@ -20,7 +20,7 @@ impl Signals {
     /// Installs the handlers.
     ///
     /// # Errors
-    /// The runtime or a handler cannot be created.
+    /// Fails if the runtime or a signal handler cannot be created.
     pub fn install() -> io::Result<Signals> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let entered = runtime.enter();

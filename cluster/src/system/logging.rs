@@ -20,7 +20,7 @@ static LEVEL: OnceLock<reload::Handle<LevelFilter, Registry>> = OnceLock::new();
 ///
 /// # Errors
 ///
-/// The log file cannot be opened.
+/// Fails if the log file cannot be opened.
 pub fn start(config: &Config) -> io::Result<()> {
     let writer = if config.logfile.is_empty() {
         BoxMakeWriter::new(io::stdout)

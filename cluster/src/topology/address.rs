@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// Maximum hostname length in bytes, since the bus encodes it in one byte.
+/// Maximum hostname length in bytes. The cluster bus encodes the length in a single byte.
 const HOSTNAME_BYTES_MAX: usize = u8::MAX as usize;
 
 /// A node's address for clients and peers.
@@ -26,13 +26,14 @@ impl Address {
     /// Placeholder for an unknown address.
     pub const UNKNOWN: Address = Address { ip: None, port: 0, tls_port: 0, bus_port: 0 };
 
-    /// Returns the address with the plain port replaced by the one for this connection type.
+    /// Returns a copy of the address whose client port is the TLS or plaintext port, depending on the
+    /// connection type.
     #[must_use]
     pub fn for_transport(self, encrypted: bool) -> Address {
         if encrypted { Address { port: self.tls_port, ..self } } else { self }
     }
 
-    /// True if both addresses must belong to one process: they share an IP and at least one port.
+    /// True if the two addresses share an IP and at least one port, and therefore belong to the same process.
     pub fn overlaps(&self, other: &Address) -> bool {
         let same = |port: u16, other: u16| port != 0 && port == other;
         self.ip == other.ip

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn unassigned_slot_goes_to_claimant() {
+    fn unassigned_slot_is_assigned_to_the_node_that_claims_it() {
         let mut topology = three_nodes();
         let outcome = topology.claim(id(2), Epoch(0), &slots(&[1, 2]));
         assert!(outcome.changed && outcome.lost.is_empty() && outcome.overruled_by.is_none());
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn higher_epoch_wins_and_overruled_claim_is_reported() {
+    fn higher_epoch_wins_and_losing_claim_is_reported() {
         let mut topology = three_nodes();
         topology.member_mut(id(2)).unwrap().config_epoch = Epoch(5);
         topology.claim(id(2), Epoch(5), &slots(&[1]));
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn only_recipient_can_claim_a_slot_without_a_higher_epoch() {
+    fn only_transfer_target_can_claim_a_slot_without_a_higher_epoch() {
         let mut topology = three_nodes();
         let slot = Slot::new(9).unwrap();
         topology.assign(slot, id(1));
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn slot_released_by_owner_goes_to_any_claimant() {
+    fn any_node_can_claim_a_released_slot() {
         let mut topology = three_nodes();
         topology.member_mut(id(2)).unwrap().config_epoch = Epoch(5);
         topology.claim(id(2), Epoch(5), &slots(&[1, 2]));

@@ -7,14 +7,15 @@ use super::moment::MonotonicTime;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RunId(pub u64);
 
-/// Pings, pongs and the outgoing link to a peer.
+/// The ping and pong times for a peer, and the state of the outgoing link to it.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Contact {
     /// When the outstanding ping was sent, if any.
     pub ping_sent: Option<MonotonicTime>,
     /// Time of the last pong.
     pub pong_received: Option<MonotonicTime>,
-    /// When the last message of any kind arrived. A busy link delays pongs but proves the peer is alive.
+    /// When the last message of any kind arrived. Heavy traffic can delay pongs, but it also proves that the
+    /// peer is alive.
     pub heard: Option<MonotonicTime>,
     /// The run ID of the process that sent the last message.
     pub run: Option<RunId>,
@@ -75,7 +76,8 @@ impl Contact {
         }
     }
 
-    /// Milliseconds spent awaiting a reply with no message from the peer. `None` if no reply is outstanding.
+    /// Returns how long the peer has been silent while a reply is outstanding, in milliseconds. Returns
+    /// `None` if no reply is outstanding.
     pub fn silent_ms(&self, now: MonotonicTime) -> Option<u64> {
         let waiting = now.since(self.ping_sent?);
         Some(self.heard.map_or(waiting, |at| waiting.min(now.since(at))))

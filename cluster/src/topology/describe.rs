@@ -17,7 +17,8 @@ impl WallClock {
     }
 }
 
-/// Describes every node on its own line, including those in handshake. `encrypted` selects the TLS ports.
+/// Formats one line per node, including nodes that are still in the handshake. `encrypted` selects the TLS
+/// ports.
 pub fn nodes(topology: &Topology, clock: WallClock, encrypted: bool) -> String {
     let mut text = String::new();
     for member in topology.members() {
@@ -40,8 +41,8 @@ pub(super) fn nodes_with_shards(topology: &Topology, clock: WallClock) -> String
     text
 }
 
-/// `id ip:port@bus-port[,hostname] flags primary ping-sent pong-received config-epoch link-state slot…`,
-/// times in Unix milliseconds.
+/// Formats a node as `id ip:port@bus-port[,hostname] flags primary ping-sent pong-received config-epoch
+/// link-state slot…`. Times are in Unix milliseconds.
 pub fn node(topology: &Topology, member: &Member, clock: WallClock, encrypted: bool) -> String {
     line(topology, member, clock, "", encrypted)
 }
@@ -108,7 +109,7 @@ mod tests {
     use shared::slot::Slot;
 
     #[test]
-    fn line_matches_redis_format() {
+    fn node_description_matches_redis_format() {
         let mut topology = three_nodes();
         for slot in Slot::all().take(5_461) {
             topology.assign(slot, id(2));

@@ -45,7 +45,7 @@ pub struct Member {
     pub config_epoch: Epoch,
     /// The slots that the node owns. Kept in sync with the owner map by [`super::Topology`].
     pub(super) slots: SlotSet,
-    /// Pings, pongs and the outgoing link.
+    /// The ping and pong times, and the state of the outgoing link.
     pub contact: Contact,
     /// Failure reports: the nodes that reported this member as unreachable, each with the time of its latest
     /// report.
@@ -57,7 +57,7 @@ pub struct Member {
 pub enum JoinStage {
     /// The node's address is known, but its ID is not known yet.
     Handshake {
-        /// When the handshake started. It eventually times out.
+        /// When the handshake started. Used to detect a handshake timeout.
         since: MonotonicTime,
         /// True to send MEET, which adds the node to the cluster. Otherwise PING is sent.
         meet: bool,

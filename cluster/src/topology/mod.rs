@@ -1,7 +1,7 @@
 //! The topology: a node's view of the cluster's members and of each slot's owner and epoch.
 //!
-//! Pure: no IO and no clock. The engine updates it, `CLUSTER` commands read it, and [`nodes_conf`] persists
-//! it.
+//! This module performs no I/O and never reads the clock. The engine updates the topology, `CLUSTER` commands
+//! read it, and [`nodes_conf`] persists it.
 //!
 //! # Layout
 //!
@@ -10,8 +10,8 @@
 //! - [`transfer`]: streaming slot transfers between two shards.
 //! - [`shard`]: records about a primary and its replicas, needed for lossless failover.
 //! - [`nodes_conf`], [`describe`]: the text of `nodes.conf` and `CLUSTER NODES`.
-//! - [`view`]: slot ownership, for the request path.
-//! - [`moment`]: the clock that measures delays.
+//! - [`view`]: the slot ownership data used to route requests.
+//! - [`moment`]: monotonic timestamps for measuring elapsed time.
 
 pub mod address;
 pub mod claim;
@@ -44,11 +44,11 @@ pub use shard::{CopyId, InSyncSet, PrimaryState, Shard, ShardId, ShardTerms};
 pub use source::PrimaryAddress;
 pub use transfer::{Transfer, TransferId, TransferRole, Transfers};
 
-/// One node's view of the cluster. That node is always a member.
+/// A node's view of the cluster. The local node is always a member.
 #[derive(Debug, Clone)]
 pub struct Topology {
     my_id: NodeId,
-    /// Ordered by id, so nothing depends on hash order.
+    /// The cluster members, ordered by ID so that iteration is deterministic.
     members: BTreeMap<NodeId, Member>,
     /// The owner of each slot. Mirrors the members' slot sets.
     owners: Box<[Option<NodeId>]>,
@@ -68,11 +68,13 @@ pub struct Topology {
     /// The term of the primary that this node's log was last in sync with, if any. On a primary, its own
     /// term.
     pub log_term: Option<Epoch>,
-    /// This node's primary state, if it is a primary and has ever opened its log.
+    /// The state that this node persists as a primary. Set only if it is a primary and has opened its log at
+    /// least once.
     pub primary_state: Option<PrimaryState>,
     /// The slot transfers of this node's shard.
     pub transfers: Transfers,
-    /// Slots that their known owner no longer claims. They go to the next claimant.
+    /// Slots that are no longer claimed by their recorded owner. They are assigned to the next node that
+    /// claims them.
     disclaimed: SlotSet,
     /// Slots imported key by key, with their source shards. An entry is kept until the old primary stops
     /// claiming the slot.
@@ -127,7 +129,7 @@ impl Topology {
         self.members.get_mut(&id)
     }
 
-    /// All nodes in id order, including this one and those in handshake.
+    /// All nodes in ID order, including the local node and nodes that are still in the handshake.
     pub fn members(&self) -> impl Iterator<Item = &Member> {
         self.members.values()
     }
@@ -153,7 +155,7 @@ impl Topology {
         self.me().primary.and_then(|id| self.members.get(&id))
     }
 
-    /// Number of known nodes, including this one and those in handshake.
+    /// Number of known nodes, including the local node and nodes that are still in the handshake.
     pub fn len(&self) -> usize {
         self.members.len()
     }
@@ -163,7 +165,7 @@ impl Topology {
         false
     }
 
-    /// Number of nodes that own slots. Decisions need a majority of them.
+    /// Number of nodes that own slots. A majority of these nodes forms a quorum.
     pub fn size(&self) -> usize {
         self.members.values().filter(|m| m.is_voter()).count()
     }
@@ -193,7 +195,7 @@ impl Topology {
         self.shards.retain(|shard, _| self.members.values().any(|member| member.shard == *shard));
     }
 
-    /// Clears votes with an unknown outcome, for one candidate or for all.
+    /// Clears votes whose outcome is unknown, either for a single candidate or for all candidates.
     pub fn clear_votes(&mut self, candidate: Option<NodeId>) {
         for shard in self.shards.values_mut() {
             shard.votes.retain(|&id, _| candidate.is_some_and(|candidate| candidate != id));
@@ -205,7 +207,8 @@ impl Topology {
         self.shards.clear();
     }
 
-    /// Returns a shard's primary according to the local topology, which is the primary with the highest term.
+    /// Returns a shard's primary according to the local topology. If there are several, the primary with the
+    /// highest term is returned.
     pub fn primary_of(&self, shard: ShardId) -> Option<&Member> {
         self.members
             .values()

@@ -66,7 +66,7 @@ impl SlotMoves {
     /// Parses a `nodes.conf` token and adds its entry.
     ///
     /// # Errors
-    /// The token is not in the format written by [`SlotMoves::encode`].
+    /// Fails if the token is not in the format written by [`SlotMoves::encode`].
     pub fn read(&mut self, word: &str) -> Result<(), &'static str> {
         const WHAT: &str = "a migrating slot must be [slot->-node], [slot->>-node] or [slot-<-node]";
         let inner = word.strip_prefix('[').and_then(|word| word.strip_suffix(']')).ok_or(WHAT)?;

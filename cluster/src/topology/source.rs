@@ -14,7 +14,7 @@ pub struct PrimaryAddress {
 }
 
 impl PrimaryAddress {
-    /// The primary at this cluster address.
+    /// Creates a primary address from a cluster node's address.
     pub fn at(address: Address) -> PrimaryAddress {
         PrimaryAddress { host: address.host(), port: address.port }
     }

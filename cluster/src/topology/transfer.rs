@@ -81,7 +81,8 @@ pub struct Transfer {
     pub side: TransferRole,
     /// The shard on the other side.
     pub shard: ShardId,
-    /// The config epoch in which this shard released or acquires the slots.
+    /// The config epoch in which this shard released the slots (as the source) or will acquire them (as the
+    /// target).
     pub epoch: Epoch,
     /// The slots being transferred.
     pub slots: SlotSet,
@@ -102,7 +103,7 @@ pub fn describe_slots(slots: &SlotSet, between: &str) -> String {
 /// Parses the comma-separated output of [`describe_slots`]. Requires at least one slot and no duplicates.
 ///
 /// # Errors
-/// The text is not in this format.
+/// Fails if the text is not a valid list of slot ranges.
 pub fn parse_slots(text: &str) -> Result<SlotSet, &'static str> {
     const WHAT: &str = "slots must be comma-separated ranges";
     let number = |word: &str| word.parse().ok().and_then(Slot::new).ok_or(WHAT);

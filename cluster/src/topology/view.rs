@@ -1,4 +1,4 @@
-//! Slot ownership for the request path. For a local slot, a command costs one relaxed load from a 2 KiB
+//! Slot ownership data used to route requests. Checking a local slot takes a single relaxed load from a 2 KiB
 //! bitmap.
 
 use std::collections::BTreeMap;
@@ -16,14 +16,14 @@ use tokio::sync::watch;
 
 use super::{Address, MonotonicTime, Topology};
 
-/// The node that serves a slot, and the reply a client receives.
+/// Identifies the node that serves a slot, which determines the reply that a client receives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ownership {
-    /// This node.
+    /// This node serves the slot.
     Mine,
-    /// Another node. The client is redirected there.
+    /// Another node serves the slot, and the client is redirected to it.
     Other(Address),
-    /// No node: `CLUSTERDOWN Hash slot not served`.
+    /// No node serves the slot. The client receives `CLUSTERDOWN Hash slot not served`.
     Unassigned,
     /// This node owns the slot, but its keys are migrating to another node. Requests for keys that have
     /// already moved are redirected to that node.
@@ -71,11 +71,11 @@ pub struct Owners(Arc<OwnerTable>);
 /// A slot's owner, regardless of the slot's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SlotOwner {
-    /// This node.
+    /// This node owns the slot.
     Me,
     /// The node with this client address.
     At(SocketAddr),
-    /// No node, or one whose address is not known.
+    /// The slot has no owner, or the owner's address is unknown.
     Unknown,
 }
 
@@ -102,7 +102,7 @@ impl Owners {
 #[derive(Debug)]
 struct OwnerTable {
     up: bool,
-    /// Index into `addresses` by slot.
+    /// Maps each slot to an index into `addresses`.
     owners: Box<[u16]>,
     /// The addresses of the owners. Index [`MINE`] is this node.
     addresses: Vec<Address>,
@@ -149,8 +149,8 @@ impl ClusterView {
         }
     }
 
-    /// The view of a cluster node that serves nothing yet. `encrypted` is true if nodes connect to each other
-    /// with TLS.
+    /// Creates the view for a cluster node that does not serve any slots yet. `encrypted` is true if nodes
+    /// connect to each other with TLS.
     pub fn down(encrypted: bool) -> ClusterView {
         let table = OwnerTable {
             up: false,
@@ -191,7 +191,7 @@ impl ClusterView {
         leased
     }
 
-    /// Sets the lease expiry; `None` never expires.
+    /// Sets the lease expiry time. `None` means that the lease never expires.
     pub fn set_lease(&self, until: Option<MonotonicTime>) {
         let until = until.map_or(u64::MAX, MonotonicTime::as_ms);
         if self.leased_until.swap(until, Ordering::Relaxed) != until {
@@ -204,7 +204,7 @@ impl ClusterView {
         self.changes.subscribe()
     }
 
-    /// True if this node currently serves the slot. The only check on the hot path.
+    /// True if this node currently serves the slot. This is the only check on the hot path.
     #[inline]
     pub fn is_mine(&self, slot: Slot) -> bool {
         self.mine[slot.index() / 64].load(Ordering::Relaxed) & (1 << (slot.index() % 64)) != 0
@@ -258,7 +258,7 @@ impl ClusterView {
         self.table.read().names.binary_search(&id).is_ok()
     }
 
-    /// Updates the view from the topology. Stops serving lost slots first.
+    /// Updates the view from the topology. Slots that the node no longer owns are disabled first.
     pub fn update(&self, topology: &Topology, up: bool) {
         let mut owners = vec![NOBODY; SLOTS];
         let mut addresses = vec![topology.me().address.unwrap_or(Address::UNKNOWN)];
@@ -324,7 +324,7 @@ impl ClusterView {
     }
 }
 
-/// The set as 64-bit words, read from its little-endian wire form.
+/// Converts the slot set from its little-endian wire format to 64-bit words.
 fn words(slots: &SlotSet) -> impl Iterator<Item = u64> {
     let wire = slots.to_wire();
     (0..SLOTS / 64).map(move |word| {

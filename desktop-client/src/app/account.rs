@@ -23,7 +23,7 @@ use crate::session::{Api, DirectoryError, ServerAddress, SessionHandle, SessionS
 use crate::ui::panel::{Panel, PanelResult, Rows, row};
 use crate::ui::{dialogs, members};
 
-/// How the app was launched. Reused when connecting to another server.
+/// The app's launch parameters, which are reused when connecting to another server.
 #[derive(Debug, Clone)]
 pub struct LaunchContext {
     /// The command line.
@@ -46,7 +46,7 @@ impl App {
         }
     }
 
-    /// Checks that a link's server responds, without using up an invitation.
+    /// Checks that the server in a link responds, without redeeming the link's invitation.
     pub(super) fn try_server(&mut self, link: PageAddress, sender: &ComponentSender<App>) {
         let Some(welcome) = &mut self.welcome else { return };
         let server = PageAddress { server: link.server.clone(), document: None, token: None };
@@ -54,7 +54,7 @@ impl App {
         self.sign_in(server, false, sender);
     }
 
-    /// Handles the outcome of a document list request: leaves the welcome screen, or explains the failure.
+    /// Handles the result of a document list request by dismissing the welcome screen or showing an error.
     pub(super) fn update_welcome(&mut self, error: Option<&DirectoryError>, sender: &ComponentSender<App>) {
         let Some(welcome) = &self.welcome else { return };
         match (error, &welcome.link) {
@@ -70,7 +70,8 @@ impl App {
         }
     }
 
-    /// Connects to a link's server and remembers the link. An invitation is first exchanged for a session.
+    /// Connects to the server in a link and saves the link. If the link is an invitation, it is first
+    /// exchanged for a session.
     pub(super) fn sign_in(&mut self, link: PageAddress, is_remembered: bool, sender: &ComponentSender<App>) {
         let (logins, wake) = (Logins::new(&self.start.state), self.wake.clone());
         let defaults = Defaults { logins: logins.all(), ..self.start.defaults.clone() };

@@ -17,7 +17,8 @@ type WindowAction = ActionEntry<adw::ApplicationWindow>;
 /// The key for the theme preference.
 const APPEARANCE: &str = "appearance";
 
-/// Shortcuts for the window's actions. `ui/shortcuts.ui` lists the same ones for the user.
+/// Keyboard shortcuts for the window's actions. The user-facing list of these shortcuts is in
+/// `ui/shortcuts.ui`.
 const KEYS: &[(&str, &[&str])] = &[
     ("win.new-text", &["<Control>n"]),
     ("win.new-sheet", &["<Control><Shift>n"]),

@@ -72,8 +72,8 @@ impl App {
     }
 }
 
-/// Reads a file or folder on another thread. Without a path, prompts for one using `action`. Notifies `app`
-/// of the new document.
+/// Reads a file or folder on another thread and notifies `app` of the new document. If no path is given,
+/// prompts the user for a path using `action`.
 fn open(
     window: &adw::ApplicationWindow,
     api: Api,
@@ -277,7 +277,7 @@ fn show_rows(grid: &gtk::Grid, rows: &[Vec<String>]) {
     }
 }
 
-/// Lists what will be lost and asks whether to continue.
+/// Lists the content that will be lost and asks the user whether to continue.
 pub(super) async fn confirm_losses(
     window: &adw::ApplicationWindow,
     heading: &str,

@@ -4,7 +4,7 @@
 //!
 //! - [`window`]: the widgets.
 //! - [`actions`]: menu and shortcut actions. [`files`], [`text_files`]: opening, saving and printing.
-//! - [`prompts`]: document and team dialogs. [`account`]: the server, and signing in.
+//! - [`prompts`]: document and team dialogs. [`account`]: server selection and sign-in.
 //! - [`type_ahead`]: keystrokes buffered for the page. [`resume`]: state restored on the next launch.
 //! - [`pages`]: switching documents. [`welcome`]: the first launch.
 //! - [`user`]: the user's name and presence. [`trashed`]: the page for a document in the trash.
@@ -66,7 +66,7 @@ pub const APP_ID: &str = "org.rustidocs.RustiDocs";
 ///
 /// # Errors
 ///
-/// There is no display, or the session's thread cannot start.
+/// Fails if no display is available or the session thread cannot be started.
 pub fn run(mut options: AppOptions, start: LaunchContext, locale: Locale) -> std::io::Result<()> {
     // Without this check relm4 would panic.
     gtk::init().map_err(|_| std::io::Error::other("no display is available"))?;
@@ -117,20 +117,20 @@ pub struct App {
     hidden: Vec<OpenDocument>,
     /// The warnings about hidden documents whose edits cannot be saved.
     unsaved_bars: BTreeMap<DocumentId, gtk::Box>,
-    /// The titles from earlier lists, for documents that are no longer listed.
+    /// The last known titles of documents that are no longer in the document list.
     former_titles: BTreeMap<DocumentId, String>,
     /// Replaces the window's content until there is a server to connect to.
     welcome: Option<WelcomePage>,
     memory: StartupCache,
-    /// The document from the previous run, until it has been reopened.
+    /// The document that was open in the previous run. Cleared once it has been reopened.
     last: Option<LastDocument>,
     /// True if the last attempt to fetch the document list succeeded.
     reachable: bool,
-    /// The document this window most recently asked to delete.
+    /// The document in this window's most recent delete request.
     deleting: Option<DocumentId>,
     /// True while a request to create a document is pending.
     is_creating: bool,
-    /// An imported file's edits, held until its document is created.
+    /// The edits from an imported file, buffered until the new document has been created.
     from_file: Option<Vec<Bytes>>,
 }
 
@@ -143,13 +143,13 @@ pub enum AppMsg {
     Open(DocumentId, DocumentKind),
     /// Creates a document and opens it.
     Create(DocumentKind),
-    /// Opens this file, or prompts for one.
+    /// Opens the given file, or shows a file chooser if no file is given.
     OpenFile(Option<PathBuf>),
     /// Prompts for a folder of notes and opens it.
     OpenFolder,
     /// Creates a document from a file, and opens it.
     FromFile(ImportedDocument),
-    /// Asks where to save the open document as a file.
+    /// Prompts for a location and saves the open document as a file.
     SaveFile,
     /// Prints the open document.
     Print,
@@ -167,7 +167,7 @@ pub enum AppMsg {
     SignOut(PageAddress),
     /// The user changed their name.
     Renamed(String),
-    /// Reports that a document was closed, or access to it was denied, because it is in the trash.
+    /// Reports that a document was closed or could not be opened because it is in the trash.
     Trashed(DocumentId, TrashStatus),
     /// Shows the user a notice.
     Notice(String),
@@ -191,7 +191,7 @@ pub enum AppMsg {
     About,
     /// The user is closing the window.
     Closing,
-    /// Closes the window without asking.
+    /// Closes the window without asking for confirmation.
     Quit,
 }
 
@@ -327,7 +327,7 @@ impl Component for App {
 }
 
 impl App {
-    /// Requests a new document. Anything typed from now on goes to it.
+    /// Requests a new document and directs all subsequent keystrokes to it.
     fn create(&mut self, kind: DocumentKind, title: String, root: &adw::ApplicationWindow) {
         let Some(session) = &self.session else { return };
         if let Err(error) = session.request(DirectoryRequest::Create { id: None, kind, title }) {

@@ -119,8 +119,8 @@ impl App {
         self.show_title();
     }
 
-    /// Closes the hidden documents that are missing from a new list: they were deleted, or access was
-    /// revoked.
+    /// Closes hidden documents that are no longer in the document list because they were deleted or access
+    /// was revoked.
     pub(super) fn close_unlisted_pages(&mut self, list: &[DocumentEntry]) {
         self.hidden.retain(|hidden| {
             let is_in = |list: &[DocumentEntry]| list.iter().any(|entry| entry.id == hidden.handle.document);
@@ -140,7 +140,8 @@ impl App {
         }
     }
 
-    /// Switches the session to a document. Returns its hidden page, or a new one.
+    /// Switches the session to a document. Returns the document's hidden page if it has one, and otherwise
+    /// creates a new page.
     fn take_page(
         &mut self,
         id: &DocumentId,
@@ -231,8 +232,8 @@ impl Page {
         }
     }
 
-    /// Commits text that is still being typed. This is a direct call, because a message would go unread once
-    /// the page has closed.
+    /// Commits text that is still being typed. This is a direct call because the page no longer processes
+    /// messages once it has closed.
     pub(super) fn commit_input(&self) {
         match self {
             // In a text document, every keystroke is committed immediately.

@@ -144,7 +144,7 @@ impl App {
         }
     }
 
-    /// Adds a document to the recent list. If the request fails, it is simply not listed.
+    /// Adds a document to the list of recent documents. Errors are ignored.
     pub(super) fn mark_opened(&self, id: &DocumentId) {
         let Some(api) = self.session.as_ref().filter(|_| self.server.base_url().is_some()).map(|it| it.api())
         else {
@@ -175,7 +175,7 @@ pub(super) fn run_after_prompt<T>(
     });
 }
 
-/// Asks before quitting with comment drafts.
+/// Asks the user to confirm quitting when there are unsent comment drafts.
 pub(super) fn confirm_quit(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
     let body = tr("Comments that you haven’t finished writing will be lost if you quit now.");
     let answer = dialogs::confirm(root, [tr("Discard comment drafts?"), body, tr("Discard")]);

@@ -63,8 +63,9 @@ impl App {
         }
     }
 
-    /// Reopens the last document unless the user has chosen another. Waits for the first attempt to fetch the
-    /// list, because the local copy would recreate a document that has since been deleted.
+    /// Reopens the last document unless the user has already opened a different one. This waits for the first
+    /// attempt to fetch the document list, because opening the local copy of a deleted document would
+    /// recreate it.
     pub(super) fn resume(&mut self, sender: &ComponentSender<App>) {
         let Some(LastDocument { document, place }) = self.last.take() else { return };
         let entry = document.parse().ok().and_then(|id| self.window.sidebar.entry(&id));

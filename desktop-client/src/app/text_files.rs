@@ -1,4 +1,4 @@
-//! Imports files as text documents, and saves or prints the open one.
+//! Imports files as text documents, and saves or prints the open text document.
 //!
 //! Import runs on the service, which stores the images. Export runs in the app, so it includes the latest
 //! keystroke and works offline.
@@ -29,16 +29,16 @@ use crate::session::url::path_segment;
 use crate::session::{Api, Body, DirectoryError, DocumentHandle};
 use crate::text::print;
 
-/// Maximum number of entries visited in a folder of notes. Symlinks may form a cycle.
+/// Maximum number of entries to visit in a folder of notes. This guards against symlink cycles.
 const ENTRIES_MAX: usize = 10_000;
 
-/// The longer side of an exported chart, in pixels.
+/// The length of an exported chart's longer side, in pixels.
 const CHART_PIXELS: i32 = 1_200;
 
 /// The response to `POST /files`.
 #[derive(Deserialize)]
 struct ImportResponse {
-    /// Absent if no document was created.
+    /// The ID of the new document, or `None` if no document was created.
     id: Option<String>,
     not_kept: Losses,
     #[serde(default)]
@@ -173,8 +173,8 @@ async fn prepare_for_print(
     in_background(flow).await?.map_err(error_message)
 }
 
-/// Fetches a document's embedded images, ranges and charts. Any that the service does not return are reported
-/// as missing from the export.
+/// Fetches a document's embedded images, ranges and charts. Items that cannot be fetched from the service are
+/// reported as missing from the export.
 async fn fetch_embeds(
     handle: &DocumentHandle,
     title: &str,
@@ -218,7 +218,7 @@ fn render_png(svg: &[u8]) -> Option<Vec<u8>> {
     pixels.ok()?.save_to_bufferv("png", &[]).ok()
 }
 
-/// Returns a file's bytes, or a folder as a zip archive without hidden files.
+/// Reads a file, or packs a folder into a zip archive, skipping hidden files.
 fn read_or_zip(path: &Path) -> Result<Vec<u8>, String> {
     let too_large = |what: String| error_message(FileError::TooLarge(what));
     let failed = |error: std::io::Error| error.to_string();

@@ -24,8 +24,9 @@ pub(super) struct TypeAhead {
 }
 
 impl TypeAhead {
-    /// Listens for a window's key events. `pages` holds its page. `focus` is called for a character that no
-    /// widget handled. It must focus the page, then call [`TypeAhead::replay`] if the page is ready.
+    /// Listens for a window's key events. `pages` is the widget that contains the page. The `focus` callback
+    /// runs when no widget handles a typed character. The callback must focus the page, then call
+    /// [`TypeAhead::replay`] if the page is ready.
     pub(super) fn attach(
         root: &adw::ApplicationWindow,
         pages: &impl IsA<gtk::Widget>,

@@ -12,7 +12,7 @@ use crate::ui::accessible::icon_button;
 use crate::ui::dialogs::truncate_title;
 
 impl App {
-    /// Shows a bar that leads to a hidden document whose edits cannot be saved.
+    /// Shows a warning bar that links to a hidden document whose edits cannot be saved.
     pub(super) fn warn_unsaved(&mut self, id: DocumentId, kind: DocumentKind, sender: &ComponentSender<App>) {
         let bar = gtk::Box::builder().spacing(6).css_classes(["name-prompt"]).build();
         let title = truncate_title(&self.title(&id));

@@ -37,7 +37,7 @@ pub(super) fn restore(user: &Collaborator, flags: &DesktopArgs) -> Collaborator 
     Collaborator::new(&name, flags.color.as_deref()).identified_by(None, Some(&device.to_string()))
 }
 
-/// Creates the hidden bar that asks for a name. It never takes the focus.
+/// Creates the bar that prompts for the user's name. The bar is initially hidden and never grabs focus.
 pub(super) fn name_prompt() -> gtk::Box {
     let bar = gtk::Box::builder().spacing(6).css_classes(["name-prompt"]).visible(false).build();
     let question = gtk::Label::builder().label(tr("What name should others see?"));
@@ -55,7 +55,7 @@ pub(super) fn name_prompt() -> gtk::Box {
 }
 
 impl App {
-    /// Publishes the user's name in the open document, and asks for one if there is none yet.
+    /// Publishes the user's name in the open document, and prompts for a name if none is set.
     pub(super) fn introduce_user(&self) {
         let Some(open) = &self.open else { return };
         // If the session is busy, the previous name stays in effect.

@@ -44,8 +44,8 @@ const PAGE_WIDTH_MIN: i32 = 340;
 /// Maximum title length in characters. A longer title would push the buttons out of the header.
 const TITLE_CHARS_MAX: i32 = 30;
 
-/// Toast duration in seconds. Long enough to read twice, since it may be the only record of what the user
-/// typed.
+/// Toast duration in seconds. This is long enough to read the message twice, since the toast may be the only
+/// record of the text that the user typed.
 const TOAST_S: u32 = 15;
 
 /// The window's widgets.
@@ -226,7 +226,8 @@ impl MainWindow {
         self.select(None);
     }
 
-    /// Hides the sidebar after a selection in a narrow window, where it covers the page.
+    /// Hides the sidebar after the user selects an item, if the window is so narrow that the sidebar covers
+    /// the page.
     pub(super) fn fold_sidebar(&self) {
         if self.flap.is_folded() {
             self.flap.set_reveal_flap(false);
@@ -403,7 +404,7 @@ fn main_menu(sender: &ComponentSender<App>) -> gtk::MenuButton {
     button
 }
 
-/// Focuses the page if the focus is left inside a closed menu, where keys would be lost.
+/// Returns focus to the page if a closed menu still has it. Otherwise, keystrokes would be lost.
 fn return_focus_on_close(menu: &gtk::Popover, to: relm4::Sender<AppMsg>) {
     menu.connect_closed(move |menu| {
         let (menu, to) = (menu.clone(), to.clone());

@@ -11,7 +11,8 @@ use super::worker::SessionCommand;
 use super::{DirectoryError, SendError, send};
 use crate::i18n::tr;
 
-/// Sends requests through the session thread. Its futures need no runtime, so the UI can await them.
+/// Sends requests through the session thread. The returned futures do not require an async runtime, so the UI
+/// can await them.
 #[derive(Debug, Clone)]
 pub struct Api(pub(super) mpsc::Sender<SessionCommand>);
 

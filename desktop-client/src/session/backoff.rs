@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn delays_double_up_to_max_with_jitter() {
+    fn delays_double_up_to_the_maximum_and_include_jitter() {
         let mut backoff = Backoff::new(Rng::from_seed(1));
         let waits: Vec<Duration> = (0..12).map(|_| backoff.next_delay()).collect();
         for (attempt, wait) in waits.iter().enumerate() {

@@ -1,5 +1,5 @@
-//! Change notifications from the service (`doc-service/src/api/http/changes.rs`). Without a connection to a
-//! service, they fire periodically instead, so receivers fall back to polling.
+//! Change notifications from the service (`doc-service/src/api/http/changes.rs`). When no service is
+//! connected, notifications fire on a timer instead, so receivers fall back to polling.
 
 use futures_util::StreamExt;
 use rustidocs_runtime::time::{sleep, timeout};

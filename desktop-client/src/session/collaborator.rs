@@ -1,4 +1,4 @@
-//! The users in a document: name, color, caret.
+//! The names, colors and caret positions of the users in a document.
 
 pub use rustidocs_document::users::collaborator::{Collaborator, NAME_CHARS_MAX, PALETTE, is_color};
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ pub struct Caret {
 pub struct Peer {
     /// The peer's Yjs client id.
     pub client: u64,
-    /// The user behind this client.
+    /// The user associated with this client.
     pub person: Collaborator,
     /// The peer's caret in a text document, or `None` if it has not been set yet.
     pub caret: Option<Caret>,

@@ -33,12 +33,12 @@ pub struct PendingCommand {
     pub document: String,
     /// The command.
     pub command: CommentCommand,
-    /// The reason the service rejected the command. A rejected command is kept until the user decides what to
-    /// do.
+    /// The reason the service rejected the command. A rejected command is kept until the user retries or
+    /// discards it.
     pub refusal: Option<String>,
 }
 
-/// Access to a server's comments, and their local cache.
+/// Provides access to a server's comments and caches them locally.
 #[derive(Debug)]
 pub struct CommentStore {
     /// The client for the document service.
@@ -123,8 +123,8 @@ impl CommentStore {
         Ok(())
     }
 
-    /// Sends the oldest command that has not been rejected, and returns it with its outcome. `None` if there
-    /// is none or the service is unavailable.
+    /// Sends the oldest command that has not been rejected, and returns the command with its outcome. Returns
+    /// `None` if there is no such command or the service is unavailable.
     pub async fn send_next(&self) -> Option<(PendingCommand, Result<Option<Thread>, String>)> {
         let next = self.unsent.borrow().iter().find(|it| it.refusal.is_none())?.clone();
         let outcome = match self.api.call(Method::POST, &address(&next.document), json!(next.command)).await {
@@ -180,7 +180,7 @@ impl CommentStore {
         Ok(list)
     }
 
-    /// Returns a document's threads as last fetched.
+    /// Returns a document's cached comment threads.
     pub fn cached_threads(&self, document: &DocumentId) -> Vec<Thread> {
         serde_json::from_slice(&fs::read(self.folder.threads_path(document)).unwrap_or_default())
             .unwrap_or_default()

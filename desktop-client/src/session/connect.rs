@@ -14,7 +14,7 @@ pub enum ConnectError {
     /// The server or network is unavailable.
     #[error("{0}")]
     Away(#[from] io::Error),
-    /// The server is not trusted. Holds a user-facing message.
+    /// The server is not trusted. Contains a user-facing message.
     #[error("{0}")]
     Distrusted(String),
 }

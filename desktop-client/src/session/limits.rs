@@ -4,7 +4,8 @@
 use rustidocs_runtime::time::Duration;
 use shared::limits::{DOCUMENT_BYTES_MAX, MESSAGE_BYTES_MAX};
 
-/// Maximum number of unsaved edits queued before adjacent ones are merged: 20 minutes of fast typing.
+/// Maximum number of unsaved edits to queue before merging adjacent edits. This corresponds to 20 minutes of
+/// fast typing.
 pub const PENDING_ENTRIES_MAX: usize = 8_192;
 
 /// Maximum size of a merged update or paste chunk, in bytes. An 18 kbit/s connection can send it within
@@ -20,11 +21,12 @@ pub const JOURNAL_REWRITE_BYTES: u64 = 4 * 1024 * 1024;
 /// Maximum delay between a journal write and its fsync.
 pub const JOURNAL_SYNC_WAIT: Duration = Duration::from_millis(200);
 
-/// Capacity of the edit queue from the UI thread to the session thread. A typist makes 20 edits per second.
-/// If the queue is full, the UI holds the edits and submits them later as one update.
+/// Capacity of the edit queue from the UI thread to the session thread. Typing produces about 20 edits per
+/// second. If the queue is full, the UI buffers the edits and submits them later as a single update.
 pub const EDIT_QUEUE_MAX: usize = 4_096;
 
-/// Maximum number of keystrokes buffered while a document loads: ten minutes of fast typing.
+/// Maximum number of keystrokes to buffer while a document loads. This is enough for ten minutes of fast
+/// typing.
 pub const TYPE_AHEAD_KEYS_MAX: usize = 4_096;
 
 /// Maximum number of recently viewed documents that keep their undo history, selection and scroll position.
@@ -34,7 +36,7 @@ pub const HIDDEN_PAGES_MAX: usize = 5;
 /// Maximum number of outstanding UI requests.
 pub const REQUEST_QUEUE_MAX: usize = 256;
 
-/// Minimum interval between batches to the UI: one frame.
+/// Minimum interval between event batches sent to the UI (one frame).
 pub const BATCH_WAIT: Duration = Duration::from_millis(16);
 
 /// Maximum number of remote updates in a batch before they are merged.
@@ -46,7 +48,7 @@ pub const CARET_WAIT: Duration = Duration::from_millis(50);
 /// Interval for resending the awareness state (y-protocols: half the timeout).
 pub const PRESENCE_REPEAT: Duration = Duration::from_secs(15);
 
-/// Time after which a silent peer is considered gone (y-protocols `outdatedTimeout`).
+/// Time after which an unresponsive peer is considered offline (`outdatedTimeout` in y-protocols).
 pub const PRESENCE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum number of peers shown.
@@ -58,7 +60,8 @@ pub const CONNECT_DEADLINE: Duration = Duration::from_secs(5);
 /// Timeout for receiving the document state on a new connection.
 pub const SYNC_DEADLINE: Duration = Duration::from_secs(15);
 
-/// How long the cluster channel can be down before the app goes offline. A slot migration takes less.
+/// How long the cluster channel can be down before the app goes offline. This is long enough to cover a slot
+/// migration.
 pub const RESUME_DEADLINE: Duration = Duration::from_secs(2);
 
 /// How often an app connected directly to the cluster asks the document service to hold its document open. A
@@ -68,10 +71,12 @@ pub const HOLD_REPEAT: Duration = Duration::from_secs(10);
 /// Interval between pings to a cluster node.
 pub const PING_WAIT: Duration = Duration::from_secs(2);
 
-/// Uptime after which a connection is considered stable, meaning the server accepts our messages.
+/// How long a connection must stay open to be considered stable, which indicates that the server is accepting
+/// our messages.
 pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
 
-/// Delay before reconnecting to a server that rejects our edits. Someone may free up space in the meantime.
+/// Delay before reconnecting to a server that is rejecting our edits. A retry may succeed if space has been
+/// freed in the meantime.
 pub const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
 /// Timeout for writing one frame to the socket. A connection that receives no data times out sooner.
@@ -99,8 +104,8 @@ pub const DIRECTORY_DOCUMENTS_MAX: usize = 1_000;
 /// Maximum service response size in bytes. A version diff contains two copies of the text.
 pub const DIRECTORY_ANSWER_BYTES_MAX: usize = 4 * DOCUMENT_BYTES_MAX;
 
-/// How long the session keeps trying to save pending edits after the window closes. Any still unsaved remain
-/// in the journal.
+/// How long the session keeps trying to save pending edits after the window closes. Edits that are still
+/// unsaved remain in the journal.
 pub const CLOSE_DEADLINE: Duration = Duration::from_millis(1_500);
 
 /// Minimum interval between scans for a document's extra Yjs root types.

@@ -30,18 +30,18 @@ impl Logins {
     ///
     /// # Errors
     ///
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn save(&self, link: &PageAddress) -> io::Result<()> {
         let others =
             self.all().into_iter().filter(|it| !it.is_same_server(link) || it.document != link.document);
         self.write([link.clone()].into_iter().chain(others))
     }
 
-    /// Removes all links to this link's server.
+    /// Removes all saved links that point to the same server as the given link.
     ///
     /// # Errors
     ///
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn remove_server(&self, link: &PageAddress) -> io::Result<()> {
         self.write(self.all().into_iter().filter(|it| !it.is_same_server(link)))
     }

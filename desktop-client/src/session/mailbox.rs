@@ -1,8 +1,9 @@
-//! Events from the session to the UI: a single batch that grows until the UI takes it.
+//! Delivers events from the session to the UI. Events accumulate in a single batch until the UI consumes
+//! them.
 //!
-//! The session wakes the UI at most once per [`BATCH_WAIT`], and only after the previous batch was consumed,
-//! so a busy document causes one wakeup per frame. A stalled UI does not burden the session: updates are
-//! merged, and for all other events only the latest value is kept.
+//! The session wakes the UI at most once per [`BATCH_WAIT`], and only after the previous batch has been
+//! consumed, so a busy document causes one wakeup per frame. If the UI stalls, events do not pile up: updates
+//! are merged, and only the latest value of every other event is kept.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use super::limits::{BATCH_UPDATES_MAX, BATCH_WAIT};
 use super::notice::UserNotice;
 use super::status::DocumentStatus;
 
-/// Maximum number of queued notices. More would just be noise.
+/// Maximum number of queued notices, to avoid overwhelming the user.
 const NOTICES_MAX: usize = 8;
 
 /// An id assigned each time a window opens a document. Used to detect stale events from when the document was
@@ -38,11 +39,12 @@ pub struct EventBatch {
     pub directory: Option<Result<Listing, DirectoryError>>,
     /// The last search and its result.
     pub found: Option<(ListFilter, Result<Listing, DirectoryError>)>,
-    /// A document the window must open, because it was just created or its kind differs from the open page's.
+    /// A document that the window must open, either because it was just created or because the current page
+    /// has the wrong document kind.
     pub created: Option<(DocumentId, DocumentKind)>,
     /// True if a document has become available offline.
     pub has_new_copy: bool,
-    /// Hidden documents whose edits cannot be saved, because they were deleted or access was revoked.
+    /// Hidden documents whose edits cannot be saved because the document was deleted or access was revoked.
     pub unsaved: Vec<(DocumentId, DocumentKind)>,
     /// Messages for the user.
     pub notices: Vec<UserNotice>,
@@ -122,7 +124,7 @@ impl Mailbox {
         });
     }
 
-    /// Takes everything posted for the window and the page it shows. Called by the UI.
+    /// Takes all pending events for the window and its visible page. Called by the UI.
     pub fn take(&self, shown: OpenRequestId) -> EventBatch {
         let batch = self.shared.batch.lock().take().unwrap_or_default();
         EventBatch { document: self.shared.documents.lock().remove(&shown), ..batch }
@@ -222,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn events_are_buffered_until_their_page_is_shown() {
+    fn events_are_buffered_until_their_document_is_shown() {
         let mailbox = Mailbox::new();
         mailbox.post_document(1, |news| news.ready = true);
         mailbox.post_document(2, |news| news.updates.push(Bytes::from_static(b"b")));

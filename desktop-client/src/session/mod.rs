@@ -77,7 +77,7 @@ use crate::i18n::tr;
 /// Session settings.
 #[derive(Debug, Clone)]
 pub struct SessionSettings {
-    /// The server that holds the documents.
+    /// The server that stores the documents.
     pub server: ServerAddress,
     /// The local user.
     pub person: Collaborator,
@@ -126,7 +126,7 @@ impl SessionHandle {
     ///
     /// # Errors
     ///
-    /// The thread or its runtime cannot start.
+    /// Fails if the thread or its runtime cannot be started.
     pub fn start(
         settings: SessionSettings,
         window: impl Fn() + Send + 'static,
@@ -150,7 +150,8 @@ impl SessionHandle {
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
+    /// Returns [`SendError::Busy`] if the session queue is full, or [`SendError::Ended`] if the session
+    /// thread has exited.
     pub fn open(
         &mut self,
         document: DocumentId,
@@ -165,11 +166,11 @@ impl SessionHandle {
         Ok(DocumentHandle { document, kind, opening_id, client, commands: self.commands.clone() })
     }
 
-    /// Returns to a hidden document, and hides the current one.
+    /// Switches back to a hidden document and hides the current document.
     ///
     /// # Errors
     ///
-    /// The session is busy or has exited.
+    /// Fails if the session is busy or has exited.
     pub fn show(&mut self, handle: &DocumentHandle) -> Result<(), SendError> {
         self.send(SessionCommand::Show(handle.opening_id))?;
         self.shown = handle.opening_id;
@@ -185,11 +186,12 @@ impl SessionHandle {
         let _ = self.send(SessionCommand::Retain(pages));
     }
 
-    /// Sends a document list request. The response arrives in a batch.
+    /// Sends a document list request. The response is delivered in a later event batch.
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
+    /// Returns [`SendError::Busy`] if the session queue is full, or [`SendError::Ended`] if the session
+    /// thread has exited.
     pub fn request(&self, request: DirectoryRequest) -> Result<(), SendError> {
         self.send(SessionCommand::Directory(request))
     }
@@ -198,7 +200,7 @@ impl SessionHandle {
     /// filter clears the search.
     ///
     /// # Errors
-    /// The session cannot accept commands right now.
+    /// Fails if the session cannot currently accept commands.
     pub fn search(&self, wanted: ListFilter) -> Result<(), SendError> {
         self.send(SessionCommand::Search(wanted))
     }
@@ -213,8 +215,8 @@ impl SessionHandle {
         self.mailbox.take(self.shown)
     }
 
-    /// Shuts down the session and joins its thread, which briefly tries to save pending edits. Any still
-    /// unsaved remain in the journal.
+    /// Shuts down the session and joins its thread, which briefly tries to save pending edits. Edits that are
+    /// still unsaved remain in the journal.
     pub fn close(mut self) {
         // The thread keeps draining the queue until it receives this command, so this call only blocks while
         // the queue is full.
@@ -250,7 +252,8 @@ impl DocumentHandle {
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
+    /// Returns [`SendError::Busy`] if the session queue is full, or [`SendError::Ended`] if the session
+    /// thread has exited.
     pub fn edit(&self, update: Bytes) -> Result<(), SendError> {
         self.send(RoomCommand::Edit(update))
     }
@@ -260,7 +263,8 @@ impl DocumentHandle {
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
+    /// Returns [`SendError::Busy`] if the session queue is full, or [`SendError::Ended`] if the session
+    /// thread has exited.
     pub fn set_presence(&self, field: &'static str, value: Value) -> Result<(), SendError> {
         self.send(RoomCommand::Presence(field, value))
     }
@@ -270,7 +274,7 @@ impl DocumentHandle {
     ///
     /// # Errors
     ///
-    /// The session is busy or has exited.
+    /// Fails if the session is busy or has exited.
     pub fn remove_other_roots(&self) -> Result<(), SendError> {
         self.send(RoomCommand::RemoveOtherRoots)
     }

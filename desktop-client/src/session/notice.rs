@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rejection_is_formatted_as_sentence() {
+    fn rejection_reason_is_formatted_as_a_sentence() {
         assert_eq!(to_sentence("there is no such sheet"), "There is no such sheet.");
         assert_eq!(to_sentence("Done."), "Done.");
     }

@@ -43,7 +43,7 @@ impl OutgoingEdits {
         }
     }
 
-    /// Submits everything that `edit` pushes as one update.
+    /// Runs `edit` and submits all the edits that it pushes as a single update.
     pub fn batch(&self, edit: impl FnOnce()) {
         self.is_batching.set(true);
         edit();

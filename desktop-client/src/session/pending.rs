@@ -176,8 +176,8 @@ mod tests {
     }
 
     proptest! {
-        /// Checks the queue against a simple list of sequence numbers. Only the edits after the last *saved*
-        /// one must remain, in order.
+        /// Checks the queue against a simple list of sequence numbers. The queue must contain exactly the
+        /// edits that follow the last *saved* edit, in order.
         #[test]
         fn only_saved_edits_are_trimmed(steps in prop::collection::vec(prop_oneof![Just(None), (0u64..60).prop_map(Some)], 0..80)) {
             let update = typing_updates(1).remove(0);

@@ -25,7 +25,7 @@ pub struct RoomPresence {
     unsaid: bool,
     said_ms: Option<u64>,
     changed: bool,
-    /// True while the user is in another document.
+    /// True while the user is viewing another document.
     is_away: bool,
 }
 
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn inactive_peer_is_hidden_until_it_returns() {
+    fn inactive_peer_is_hidden_until_active_again() {
         let (mut ana, mut ben) = (ana(), RoomPresence::new(2, &Collaborator::new("Ben", None)));
         ana.receive(&ben.message(0).unwrap(), 0);
         ana.on_disconnect(1);

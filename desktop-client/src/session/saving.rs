@@ -1,9 +1,10 @@
 //! Save progress, for the status bar.
 //!
-//! Between keystrokes, everything is saved for a few hundredths of a second. Such brief moments are ignored
-//! so the status does not flicker. Times are in milliseconds on a monotonic clock.
+//! While the user is typing, the document is fully saved for a few hundredths of a second between keystrokes.
+//! These brief periods are ignored so that the status does not flicker. Times are in milliseconds on a
+//! monotonic clock.
 
-/// Milliseconds after the last edit before saving counts as settled.
+/// Delay after the last edit before saving is considered complete, in milliseconds.
 const SETTLED_AFTER_MS: u64 = 500;
 
 /// Milliseconds without an acknowledgment before saving is considered slow and the status bar shows the
@@ -53,7 +54,7 @@ impl SaveTracker {
         }
     }
 
-    /// Returns when [`SaveTracker::progress`] will next change if no other event occurs.
+    /// Returns the time at which [`SaveTracker::progress`] will next change, assuming no other event occurs.
     pub fn changes_at_ms(&self, unsaved: bool, now_ms: u64) -> Option<u64> {
         let change = if unsaved { self.late_at_ms() } else { self.settles_at_ms() };
         change.filter(|at| *at > now_ms)
@@ -73,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn progress_matches_shared_fixtures() {
+    fn save_progress_matches_shared_fixtures() {
         let (mut saving, mut before) = (SaveTracker::default(), 0);
         for line in
             include_str!("saving.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))

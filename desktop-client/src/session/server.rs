@@ -1,4 +1,4 @@
-//! The server's address, as on the command line.
+//! The server address, as specified on the command line.
 
 use std::fmt;
 use std::path::Path;
@@ -14,7 +14,7 @@ use url::Url;
 
 use super::url::path_segment;
 
-/// The server that holds the documents.
+/// The address of the server that stores the documents.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServerAddress {
     /// A document service: `ws://host:port`, or `wss://host:port` for encrypted connections.
@@ -47,8 +47,8 @@ impl Token {
         format!("Bearer {}", self.0)
     }
 
-    /// Returns true if the token claims to be read-only. The service has the final say, since a link's role
-    /// may have changed.
+    /// Returns true if the token is marked as read-only. This is only a hint, since the link's role may have
+    /// changed on the service.
     pub fn is_read_only(&self) -> bool {
         let claims = self.0.split('.').nth(1).and_then(|claims| URL_SAFE_NO_PAD.decode(claims).ok());
         let claims = claims.and_then(|claims| serde_json::from_slice::<Value>(&claims).ok());
@@ -66,7 +66,7 @@ impl ServerAddress {
     /// Sets the token. Clusters do not use tokens.
     ///
     /// # Errors
-    /// The string is not a valid token.
+    /// Fails if the string is not a valid token.
     pub fn with_token(mut self, text: String) -> Result<ServerAddress, ServerAddressError> {
         match &mut self {
             ServerAddress::Service { token, .. } if is_token(&text) => *token = Some(Token(text)),
@@ -77,10 +77,10 @@ impl ServerAddress {
         Ok(self)
     }
 
-    /// Trusts the CAs in the certificate file at `path`, unless the address specifies its own.
+    /// Trusts the CAs in the certificate file at `path`, unless the address already specifies a CA file.
     ///
     /// # Errors
-    /// The connections are not encrypted, or the path is not valid UTF-8.
+    /// Fails if the address does not use TLS or the path is not valid UTF-8.
     pub fn with_ca_file(mut self, path: &Path) -> Result<ServerAddress, ServerAddressError> {
         match &mut self {
             ServerAddress::Service { encryption: Some(encryption), .. } => {
@@ -107,7 +107,7 @@ impl ServerAddress {
         matches!(self, ServerAddress::Service { token: Some(_), .. })
     }
 
-    /// A document's URL in the web app. A cluster without a document service has none.
+    /// Returns a document's URL in the web app, or `None` for a cluster without a document service.
     pub fn document_url(&self, document: &DocumentId) -> Option<String> {
         Some(self.base_url()? + &document.page_path())
     }
@@ -180,7 +180,8 @@ impl FromStr for ServerAddress {
     }
 }
 
-/// The address without its password. The server's local directory is named after it.
+/// Formats the address without its password. The result is also used to name the local directory for this
+/// server.
 impl fmt::Display for ServerAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -25,7 +25,7 @@ pub struct LastDocument {
     pub place: Option<Value>,
 }
 
-/// One server's cache files. Best effort: failures are only logged.
+/// The cache files for one server. Caching is best-effort, so errors are logged and otherwise ignored.
 #[derive(Debug)]
 pub struct StartupCache {
     folder: StateDir,
@@ -42,7 +42,7 @@ impl StartupCache {
         memory
     }
 
-    /// The documents as the server last listed them.
+    /// Returns the document list most recently received from the server.
     pub fn list(&self) -> &[DocumentEntry] {
         &self.list
     }

@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn all_saved_status_requires_connection_and_no_pending_edits() {
+    fn status_shows_all_saved_only_when_connected_with_no_pending_edits() {
         for connection in [ConnectionStatus::Connecting, ConnectionStatus::Online, ConnectionStatus::Offline]
         {
             for unsaved in [0, 1, 2, 1_000] {

@@ -41,7 +41,8 @@ impl Drop for TempDir {
     }
 }
 
-/// The receiving end of a page's handle, where tests read what the page sends to its session.
+/// The receiving end of a page's handle. Tests use it to inspect the commands that the page sends to its
+/// session.
 #[derive(Debug)]
 pub struct SentCommands {
     commands: mpsc::Receiver<SessionCommand>,

@@ -1,4 +1,4 @@
-//! URL encoding of names, and web app addresses.
+//! URL encoding for names, and parsing of web app URLs.
 
 use percent_encoding::percent_decode_str;
 use url::{Position, Url};
@@ -12,7 +12,7 @@ pub struct PageAddress {
     pub server: String,
     /// The document name. `None` for the document list.
     pub document: Option<String>,
-    /// The fragment.
+    /// The token from the URL fragment.
     pub token: Option<String>,
 }
 
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn typed_address_defaults_to_https_unless_local() {
+    fn address_without_scheme_defaults_to_https_unless_local() {
         let server = |text| PageAddress::from_input(text).map(|page| page.server).unwrap_or_default();
         assert_eq!(
             [" docs.example ", "localhost:8080", "http://a", "two words", ""].map(server),

@@ -27,7 +27,7 @@ const LEAVE_DEADLINE: Duration = Duration::from_secs(2);
 pub(super) enum SessionCommand {
     /// Opens a document on a page, and hides the previous one.
     Open(RoomOptions),
-    /// Returns to a hidden page.
+    /// Switches back to a hidden page.
     Show(OpenRequestId),
     /// Closes the rooms of all pages except the listed ones.
     Retain(Vec<OpenRequestId>),
@@ -55,7 +55,7 @@ struct OpenRoom {
 pub(super) struct Worker {
     context: RoomContext,
     rooms: BTreeMap<DocumentId, OpenRoom>,
-    /// The sidebar's view and search.
+    /// The sidebar's current view and search query.
     search: ListFilter,
     /// The tasks that fetch the document list and run the sidebar search. At most one of each runs at a time.
     listing: Option<JoinHandle<()>>,
@@ -120,7 +120,7 @@ impl Worker {
         self.shut_down().await;
     }
 
-    /// Delivers the edits of windows that were killed, or closed while they were offline.
+    /// Sends unsaved edits left over from windows that were killed or were closed while offline.
     fn deliver_orphaned_edits(&mut self) {
         for (document, kind) in self.context.folder.documents_with_orphans() {
             let Ok(kind) = kind.parse() else { continue };
@@ -277,7 +277,8 @@ impl ListFetcher {
     }
 }
 
-/// Executes a request. The room of a deleted document gets [`RoomCommand::Deleted`].
+/// Executes a request. If the request deletes a document, sends [`RoomCommand::Deleted`] to that document's
+/// room.
 async fn execute(
     directory: &Directory,
     mailbox: &Mailbox,

@@ -23,8 +23,8 @@ struct SizeOverride {
 }
 
 impl Axis {
-    /// `count` rows or columns of `size` pixels. `exceptions` are (index, pixels), sorted by index; 0 pixels
-    /// means hidden.
+    /// Creates an axis with `count` rows or columns of `size` pixels each. `exceptions` lists custom sizes as
+    /// (index, pixels) pairs, sorted by index. A size of 0 hides the row or column.
     pub fn new(count: usize, size: f64, exceptions: impl IntoIterator<Item = (usize, f64)>) -> Axis {
         let mut axis = Axis { count, size, exceptions: Vec::new() };
         let mut added = 0.0;
@@ -74,7 +74,7 @@ impl Axis {
         Some(low)
     }
 
-    /// The indexes in a range that are not hidden. A filter may hide thousands between two visible ones.
+    /// Returns the indexes in a range, skipping hidden ones. A filter can hide thousands of consecutive rows.
     pub fn unhidden(&self, lines: Range<usize>) -> impl Iterator<Item = usize> + '_ {
         let first = self.exceptions.partition_point(|exception| exception.index < lines.start);
         let mut exceptions = self.exceptions[first..].iter().peekable();
@@ -99,7 +99,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn uniform_offsets_are_multiples_of_size() {
+    fn computes_offsets_when_all_entries_have_the_same_size() {
         let axis = Axis::new(10, 20.0, []);
         assert_eq!((axis.offset(3), axis.length()), (60.0, 200.0));
         assert_eq!(axis.visible(30.0, 50.0), 1..5);

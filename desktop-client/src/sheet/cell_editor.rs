@@ -23,7 +23,7 @@ pub enum CellEditOutcome {
         /// True if Shift is pressed.
         extend: bool,
     },
-    /// The cell keeps its content.
+    /// Cancels the edit, leaving the cell unchanged.
     Cancel,
 }
 
@@ -38,7 +38,7 @@ enum Mode {
     Change,
 }
 
-/// The entry over the active cell, and the state of the edit.
+/// The text entry shown over the active cell, together with its editing state.
 #[derive(Clone)]
 pub struct CellEditor {
     /// A box as tall as the row, with the entry centered in it.
@@ -75,7 +75,7 @@ impl CellEditor {
         &self.root
     }
 
-    /// The entry in the cell.
+    /// Returns the in-cell entry widget.
     pub fn entry(&self) -> &gtk::Entry {
         &self.entry
     }
@@ -100,8 +100,8 @@ impl CellEditor {
         self.entry.set_position(-1);
     }
 
-    /// Toggles whether the arrow keys move the caret, or instead select references or commit the edit. This
-    /// is what F2 does while editing a cell.
+    /// Toggles the arrow key mode, as when the user presses F2 while editing a cell. In one mode, the arrow
+    /// keys move the caret. In the other, they select references or commit the edit.
     pub fn toggle_arrow_mode(&self) {
         self.mode.set(if self.mode.get() == Mode::Replace { Mode::Change } else { Mode::Replace });
     }
@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arrow_keys_commit_only_in_overwrite_mode() {
+    fn arrow_keys_commit_the_edit_only_in_overwrite_mode() {
         let none = ModifierType::empty();
         let left = CellEditOutcome::Arrow { way: Direction::Left, extend: false };
         assert_eq!(outcome(Mode::Replace, Key::Left, none), Some(left));

@@ -13,13 +13,13 @@ use relm4::gtk;
 use super::grid::Grid;
 use super::selection::{Direction, Position};
 
-/// Size of the resize corner, in pixels.
+/// Size of the resize handle in the corner, in pixels.
 const CORNER: f64 = 18.0;
 
 /// Minimum drag distance that moves a chart, in pixels.
 const DRAG_MIN: f64 = 4.0;
 
-/// User actions on a chart. Distances are horizontal and vertical, in pixels.
+/// User actions on a chart. Distances are given as horizontal and vertical offsets in pixels.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum ChartEvent {
     /// The chart received keyboard focus.

@@ -7,10 +7,10 @@ use rustidocs_sheet::formula::references::COLORS;
 
 use crate::ui::contrast::text_color_on;
 
-/// For the light theme: blue, red, purple, green, orange, cyan. The web app uses the same ones, in
+/// The light theme colors: blue, red, purple, green, orange and cyan. The web app defines the same colors in
 /// `style/sheet-cells.css`.
 const LIGHT: [&str; COLORS] = ["#1a5fb4", "#c01c28", "#813d9c", "#1b7339", "#a14200", "#0b6b7a"];
-/// For the dark theme.
+/// The dark theme colors.
 const DARK: [&str; COLORS] = ["#8ab8f0", "#ff938c", "#dda0ea", "#8fe0a4", "#ffb878", "#7fd8e6"];
 
 /// Returns the color at this index for a widget's theme.

@@ -21,7 +21,7 @@ const SENTENCE_CHARS_MIN: i32 = 36;
 /// The height at which the list starts to scroll, in pixels.
 const LIST_HEIGHT_MAX: i32 = 120;
 
-/// A click in the bar.
+/// A user action in the conflict bar.
 #[derive(Debug, Clone)]
 pub(super) enum ConflictEvent {
     /// Selects the cell with an address such as `Sheet1!B2`.
@@ -30,7 +30,7 @@ pub(super) enum ConflictEvent {
     Resolve(Vec<String>, ConflictSide),
 }
 
-/// The bar. It is hidden while there are no conflicts.
+/// The conflict bar, which is hidden when there are no conflicts.
 pub(super) struct ConflictBar {
     root: gtk::Box,
     title: gtk::Label,

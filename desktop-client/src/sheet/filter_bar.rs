@@ -6,7 +6,7 @@ use relm4::gtk;
 use crate::i18n::tr;
 use crate::ui::adaptive::wrap_box;
 
-/// The bar. It is hidden while all rows are shown.
+/// The filter status bar, which is hidden when all rows are visible.
 #[derive(Debug, Clone)]
 pub struct FilterBar {
     root: gtk::Box,
@@ -45,7 +45,7 @@ impl FilterBar {
         self.all.connect_clicked(move |_| all());
     }
 
-    /// Shows this message, or hides the bar.
+    /// Shows the given message, or hides the bar if there is no message.
     pub(super) fn show(&self, words: Option<&str>) {
         self.words.set_label(words.unwrap_or_default());
         self.root.set_visible(words.is_some());

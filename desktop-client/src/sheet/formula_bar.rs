@@ -84,8 +84,8 @@ impl FormulaBar {
         &self.content
     }
 
-    /// Shows the active cell's name. Remote edits also trigger this, so a name the user is typing is
-    /// preserved while the same cell stays active.
+    /// Shows the active cell's address in the name box. Because remote edits also trigger this call, any text
+    /// that the user is typing there is preserved unless the active cell changes.
     pub fn set_name(&self, name: &str) {
         if self.active.replace(name.to_owned()) != name {
             self.name.set_text(name);
@@ -140,7 +140,7 @@ mod tests {
     use crate::ui::testing::on_display;
 
     #[test]
-    fn typed_name_survives_remote_edits() {
+    fn name_box_keeps_typed_text_until_active_cell_changes() {
         on_display(|| {
             let bar = FormulaBar::new(&gtk::EntryBuffer::new(None::<&str>));
             bar.set_name("B1");

@@ -1,4 +1,4 @@
-//! Help while typing a formula: name suggestions, or a function's arguments.
+//! Shows name suggestions and function argument hints while the user types a formula.
 
 use std::rc::Rc;
 
@@ -10,7 +10,7 @@ use rustidocs_sheet::formula::functions::Function;
 /// Gap between the help and the text it refers to, in pixels.
 const GAP: i32 = 4;
 
-/// A card over the grid. It never takes the keyboard focus.
+/// A help popup shown over the grid. It never takes keyboard focus.
 #[derive(Debug, Clone)]
 pub struct FunctionHelp {
     root: gtk::Box,
@@ -33,7 +33,8 @@ impl FunctionHelp {
         &self.root
     }
 
-    /// Suggests names, each with a short description. `choose` receives the index of the one clicked.
+    /// Shows name suggestions, each with a short description. `choose` receives the index of the clicked
+    /// suggestion.
     pub fn suggest(&self, names: &[(String, String)], chosen: usize, choose: impl Fn(usize) + 'static) {
         self.clear();
         let choose = Rc::new(choose);

@@ -5,8 +5,8 @@
 //! - [`page`]: the page that the window opens.
 //! - [`binding`]: the bridge between the widgets and the replica.
 //! - [`grid`]: the grid widget. [`axis`]: row and column positions.
-//! - [`formula_bar`], [`cell_editor`]: show and edit a cell's content. [`function_help`]: name and argument
-//!   hints. `colors`: reference colors.
+//! - [`formula_bar`], [`cell_editor`]: display and edit a cell's content. [`function_help`]: name and
+//!   argument hints. `colors`: highlight colors for formula references.
 //! - [`tools`]: the toolbar. `strokes`: cell borders.
 //! - [`replace_bar`]: replaces search matches. `conflict_bar`: lists conflicting edits.
 //! - `sort_dialog`, `filter_popover`, [`filter_bar`]: sort and filter options, and the filter status.

@@ -61,9 +61,9 @@ pub enum SheetEvent {
     Computed,
     /// A message from the binding.
     Binding(BindingEvent),
-    /// Time to update the selection summary.
+    /// Signals that the selection summary should be updated.
     Sum,
-    /// Time to show the busy indicator.
+    /// Signals that the busy indicator should be shown.
     Wait,
 }
 
@@ -252,7 +252,7 @@ impl SheetPage {
     }
 }
 
-/// Shows the busy indicator after a delay, if still busy.
+/// Shows the busy indicator after a delay, unless the work has finished by then.
 fn schedule_busy_indicator(sender: &ComponentSender<SheetPage>) {
     let notes = sender.command_sender().clone();
     glib::timeout_add_local_once(NOTICE_AFTER, move || {

@@ -10,7 +10,7 @@ use rustidocs_sheet::style::{Align, rgb};
 
 use super::grid::text_attributes;
 
-/// Printed image pixels per screen pixel.
+/// The resolution of printed images, as a multiple of the screen resolution.
 const SHARPNESS: f64 = 2.5;
 
 /// Returns the print job for these pages.

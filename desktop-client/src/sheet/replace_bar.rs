@@ -28,7 +28,8 @@ pub struct ReplaceBar {
     with: gtk::Entry,
     one: gtk::Button,
     all: gtk::Button,
-    /// Match case, whole cell, formulas, all sheets.
+    /// The checkboxes for matching case, matching the whole cell, searching formulas and searching all
+    /// sheets.
     options: [gtk::CheckButton; 4],
 }
 

@@ -2,8 +2,8 @@
 
 use rustidocs_sheet::style::BorderLine;
 
-/// Calls `paint` for each segment of a border with its start, end, offset before the gridline, and thickness,
-/// in pixels.
+/// Calls `paint` for each segment of a border, passing the segment's start, end, offset before the gridline,
+/// and thickness. All values are in pixels.
 pub(super) fn stroke(line: BorderLine, (start, end): (f64, f64), paint: impl Fn(f64, f64, f64, f64)) {
     let gaps = |length: f64, gap: f64| {
         let parts = std::iter::successors(Some(start), |from| Some(from + length + gap));

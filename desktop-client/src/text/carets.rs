@@ -1,7 +1,7 @@
 //! Remote carets and selections in a text view.
 //!
-//! Each caret is held by two marks, so it moves with the surrounding text. The view draws in layers:
-//! selections under the text, carets and names over it.
+//! Each caret is tracked by two GTK text marks, so it moves with the surrounding text. The view draws
+//! selections underneath the text, and carets and names on top of it.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -19,7 +19,8 @@ const DOT: f32 = 6.0;
 const NAME_PADDING: (f32, f32) = (6.0, 2.0);
 const NAME_RADIUS: f32 = 4.0;
 const SELECTION_OPACITY: f32 = 0.22;
-/// Maximum height of hidden markup in pixels, and maximum number of characters skipped to find a visible one.
+/// Maximum height of hidden markup in pixels, and maximum number of characters to skip when searching for a
+/// visible character.
 const HIDDEN_HEIGHT_MAX: i32 = 4;
 const HIDDEN_CHARS_MAX: usize = 300;
 
@@ -40,8 +41,9 @@ struct RemoteCaret {
 }
 
 impl Carets {
-    /// Positions these users' carets. `resolve` maps a caret to a buffer position. An unresolved caret keeps
-    /// its old position or, if new, is not shown yet. Returns true if any was unresolved.
+    /// Positions the given users' carets. `resolve` maps a caret to a buffer position. A caret that cannot be
+    /// resolved keeps its previous position, or stays hidden if it is new. Returns true if any caret could
+    /// not be resolved.
     pub(super) fn place(
         &mut self,
         buffer: &gtk::TextBuffer,

@@ -55,7 +55,7 @@ impl Fixture {
 }
 
 #[test]
-fn remote_selection_covers_its_text_and_moves_with_it() {
+fn remote_selection_moves_with_the_selected_text() {
     on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         assert!(!fixture.place(Some((4, 10))));

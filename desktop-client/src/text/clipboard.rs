@@ -29,7 +29,7 @@ const HTML: &str = "text/html";
 /// Maximum selection size that is also copied as HTML, in bytes. The UI blocks during conversion.
 const COPY_BYTES_MAX: usize = 256 * 1024;
 
-/// How long to wait for the clipboard's owner.
+/// How long to wait for a response from the application that owns the clipboard.
 const CLIPBOARD_DEADLINE: std::time::Duration = std::time::Duration::from_secs(10);
 
 pub(super) fn bind(

@@ -47,7 +47,8 @@ pub(super) enum Decoration {
     },
 }
 
-/// A line of a wrapped table cell. Pixels are measured from the left margin and the top of the row.
+/// One line of a wrapped table cell. Coordinates are in pixels, relative to the left margin and the top of
+/// the row.
 #[derive(Debug, Clone)]
 pub(super) struct CellLine {
     pub(super) chars: Range<i32>,
@@ -207,7 +208,7 @@ fn char_rect(view: &gtk::TextView, at: i32) -> Rect {
     Rect::new(place.x() as f32, place.y() as f32, place.width() as f32, place.height() as f32)
 }
 
-/// A square centered on a character, sized as a fraction of its height.
+/// Returns a square centered on a character. Its size is a fraction of the character's height.
 fn square(letter: &Rect, share: f32) -> Rect {
     let (side, middle) = ((letter.height() * share).round(), letter.center());
     Rect::new((middle.x() - side / 2.0).round(), (middle.y() - side / 2.0).round(), side, side)

@@ -23,7 +23,7 @@ pub(super) struct EditHandle {
     is_markdown: Rc<Cell<bool>>,
 }
 
-/// A position where content will be inserted later. It moves with the text in the meantime.
+/// A position at which content will be inserted later. The position is updated as the text is edited.
 pub(super) struct InsertionPoint(gtk::TextMark);
 
 impl EditHandle {

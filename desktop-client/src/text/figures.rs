@@ -33,7 +33,7 @@ const RECONNECT: Duration = Duration::from_secs(2);
 const RETRY: Duration = Duration::from_secs(15);
 /// Maximum number of concurrent requests. They share a queue with the user's edits.
 const LOADING_MAX: usize = 4;
-/// Maximum number of cached figures, besides those near the viewport.
+/// Maximum number of cached figures, not counting figures near the viewport.
 const KEPT_MAX: usize = 40;
 /// Maximum image height in pixels.
 const PICTURE_HEIGHT_MAX: i32 = 900;
@@ -117,7 +117,8 @@ impl Figures {
         self.known.borrow_mut().values_mut().for_each(|it| it.drawing = None);
     }
 
-    /// Returns a figure's current drawing for a column of this width, and marks it as nearby.
+    /// Returns a figure's current drawing for the given column width, and marks the figure as being near the
+    /// viewport.
     pub(super) fn drawing(&self, subject: FigureSource, width: i32) -> Rc<Drawing> {
         let mut known = self.known.borrow_mut();
         let known = known.entry(subject).or_insert_with(|| CachedFigure {

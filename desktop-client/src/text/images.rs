@@ -99,7 +99,8 @@ fn paste(editing: &EditHandle, clipboard: &gdk::Clipboard) -> bool {
     true
 }
 
-/// Returns the listed files whose names look like images. The service decides which formats it accepts.
+/// Returns the files in the list that appear to be images based on their names. The service validates the
+/// actual format.
 fn image_files(files: &glib::Value) -> Vec<ImageSource> {
     let is_picture =
         |file: &&gio::File| gio::content_type_guess(file.basename(), None).0.starts_with("image/");

@@ -1,7 +1,7 @@
 //! The bridge between the GTK buffer and the document replica.
 //!
 //! A local edit is applied to the replica inside the buffer's signal handler, before GTK changes the buffer,
-//! so nothing can slip in between reading a position and using it. Remote edits reach the buffer as
+//! so no other edit can invalidate a position before it is used. Remote edits are applied to the buffer as
 //! insertions and deletions, never as a full replacement.
 
 use std::cell::{Cell, RefCell};
@@ -33,17 +33,19 @@ pub(super) struct BufferBinding {
     pub(super) outgoing: OutgoingEdits,
     restart: RestartPoint,
     edited: Box<dyn Fn()>,
-    /// True while the view hides the `|` delimiters of tables, in which case typing must not break them.
+    /// True while the view hides the `|` delimiters in tables. In this mode, typing must not break the table
+    /// structure.
     pub(super) shows_grids: Cell<bool>,
-    /// True while remote changes are being applied. The signals they trigger are not edits.
+    /// True while remote changes are being applied, so that the resulting buffer signals are not treated as
+    /// local edits.
     applying: Cell<bool>,
     /// True while an input method is composing at the caret.
     composing: Cell<bool>,
-    /// True once an edit has failed to reach the replica. The page must then close.
+    /// True if an edit could not be applied to the replica. The page must then close.
     failed: Cell<bool>,
     /// True after text was rejected because the document would be too large.
     too_long: Cell<bool>,
-    /// True if a change from the replica deleted a pipe, possibly removing a table cell.
+    /// True if a change from the replica deleted a `|` delimiter, which may have removed a table cell.
     lost_pipe: Cell<bool>,
 }
 
@@ -107,7 +109,7 @@ impl BufferBinding {
         self.restart.passage(self.replica.borrow().text(), chars)
     }
 
-    /// Returns true if the text cannot be edited here, see [`TextReplica::is_read_only`].
+    /// Returns true if the text cannot be edited in this app. See [`TextReplica::is_read_only`].
     pub(super) fn is_read_only(&self) -> bool {
         self.replica.borrow().is_read_only()
     }
@@ -137,7 +139,7 @@ impl BufferBinding {
         self.composing.set(composing);
     }
 
-    /// Returns true while an input method is composing and owns the keystrokes.
+    /// Returns true while an input method is composing text and consuming keystrokes.
     pub(super) fn is_composing(&self) -> bool {
         self.composing.get()
     }
@@ -230,7 +232,7 @@ impl BufferBinding {
         (replica.can_undo(), replica.can_redo())
     }
 
-    /// Ends the undo step. Later edits are undone separately.
+    /// Ends the current undo group, so that later edits are undone separately.
     pub(super) fn close_undo_group(&self) {
         self.replica.borrow_mut().close_undo_group();
     }
@@ -242,7 +244,7 @@ impl BufferBinding {
         self.replica.borrow().caret(position(anchor), position(head))
     }
 
-    /// A peer's selection: anchor and head, in characters.
+    /// Resolves a peer's selection to its anchor and head, as character offsets.
     pub(super) fn resolve(&self, peer: &Peer) -> Option<(i32, i32)> {
         self.locate(peer.caret.as_ref()?)
     }
@@ -359,7 +361,7 @@ impl BufferBinding {
     }
 }
 
-/// Replaces each character that a GTK buffer cannot hold with a single placeholder character.
+/// Replaces each character that is not allowed in a GTK buffer with a single placeholder character.
 fn displayable(text: &str) -> String {
     text.replace(['\0', '\u{FFFC}'], "\u{FFFD}")
 }

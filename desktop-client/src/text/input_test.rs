@@ -49,7 +49,7 @@ impl Fixture {
         self.input.receive(&std::mem::take(&mut self.unheard));
     }
 
-    /// Ben receives Ana's edits. Returns the number of edits.
+    /// Delivers Ana's edits to Ben. Returns the number of edits.
     fn sync_to_ben(&mut self) -> usize {
         let (edits, _) = self.sent.take();
         let updates: Vec<&[u8]> = edits.iter().map(|update| &update[..]).collect();
@@ -130,7 +130,7 @@ fn unsupported_characters_become_placeholders() {
 }
 
 #[test]
-fn caret_stays_before_remote_insert_unless_composing() {
+fn caret_stays_before_remote_insert_except_during_ime_composition() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "ab");
@@ -171,7 +171,7 @@ fn undo_moves_caret_to_the_reverted_edit() {
 }
 
 #[test]
-fn carets_are_encoded_and_resolve_after_edits() {
+fn encoded_caret_positions_resolve_correctly_after_edits() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "one 😀 two");
@@ -264,7 +264,7 @@ fn parsing_starts_near_viewport_unless_inside_a_code_block() {
 }
 
 #[test]
-fn caret_and_new_text_follow_remotely_moved_row() {
+fn caret_and_new_text_stay_in_row_moved_by_another_user() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.insert_text(0, "|a|\n|-|\n|b|\n|c|");

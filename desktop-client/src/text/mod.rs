@@ -1,4 +1,4 @@
-//! The text page.
+//! The editor page for text documents.
 //!
 //! # Layout
 //!
@@ -12,7 +12,7 @@
 //! - [`preferences`]: the source view and zoom preferences.
 //! - [`find`]: find and replace. [`spelling`]: spell checking.
 //! - [`comments`]: highlights commented text.
-//! - [`clipboard`]: pastes and copies HTML. [`print`]: prints.
+//! - [`clipboard`]: copies and pastes HTML. [`print`]: prints the document.
 //! - [`statistics`]: counts for the status bar.
 //! - [`viewer`]: a read-only view for version history.
 
@@ -64,11 +64,11 @@ use spelling::SpellChecker;
 use tools::Tools;
 use view::DocumentView;
 
-/// Minimum interval between status bar recounts.
+/// Minimum interval between word count updates in the status bar.
 const SUMMARY_WAIT: Duration = Duration::from_millis(250);
 
-/// Counting reads the whole text, so the interval scales with document size. This is the number of bytes per
-/// extra millisecond.
+/// Number of bytes of text that add one millisecond to the word count interval. Counting scans the whole
+/// text, so the interval scales with document size.
 const SUMMARY_BYTES_PER_MS: u64 = 500;
 
 /// Minimum interval between local caret reports to the session, which throttles them further.
@@ -101,7 +101,7 @@ pub struct TextPage {
     has_arrived: bool,
     is_online: bool,
     peers: Vec<Peer>,
-    /// True while a recount is scheduled.
+    /// True while a word count update is scheduled.
     counting: Rc<Cell<bool>>,
     told_undo: Cell<(bool, bool)>,
 }
@@ -109,9 +109,9 @@ pub struct TextPage {
 /// The page's internal messages.
 #[derive(Debug)]
 pub enum TextEvent {
-    /// The user edited or moved the caret.
+    /// The user edited the text or moved the caret.
     Changed,
-    /// Time to count words and lines.
+    /// Signals that the word and line counts should be updated.
     Count,
     /// The formatted counts.
     Counted(String),

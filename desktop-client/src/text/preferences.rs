@@ -37,7 +37,7 @@ fn directory() -> PathBuf {
     glib::user_state_dir().join("rustidocs")
 }
 
-/// Binds Ctrl with `+`, `-` and `0` to a view's font size.
+/// Adds the zoom shortcuts Ctrl+`+`, Ctrl+`-` and Ctrl+`0`, which control a view's font size.
 pub(super) fn add_zoom_shortcuts(view: &impl IsA<gtk::Widget>) {
     let style = gtk::CssProvider::new();
     view.style_context().add_provider(&style, gtk::STYLE_PROVIDER_PRIORITY_USER);

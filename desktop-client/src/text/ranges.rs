@@ -15,8 +15,8 @@ use crate::session::DirectoryError;
 use crate::session::url::path_segment;
 use crate::ui::panel::{Panel, PanelResult};
 
-/// A cell that is requested to find out the first sheet's name. The dialog suggests embedding the whole
-/// sheet, so that added or sorted rows are always included.
+/// The cell that is fetched to determine the name of the first sheet. The dialog suggests embedding the whole
+/// sheet, so that no rows are left out after an insertion or a sort.
 const FIRST_CELL: &str = "A1";
 
 #[derive(Clone, Deserialize)]

@@ -15,7 +15,7 @@ use super::view::DocumentView;
 use crate::i18n::tr;
 use crate::ui::controls;
 
-/// Makes a button insert a table, or open the table menu if the caret is in one.
+/// Sets up a button that inserts a table, or opens the table menu if the caret is already in a table.
 pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
     let sections = [
         vec![
@@ -108,7 +108,7 @@ pub(super) fn keep_caret_in_cells(view: &DocumentView, input: &Rc<BufferBinding>
     });
 }
 
-/// Returns the text position for a click that hit a cell but missed its text.
+/// Returns the text position for a click that is inside a cell but outside the cell's text.
 pub(super) fn position_in_cell(view: &DocumentView, x: i32, y: i32) -> Option<i32> {
     let on_drawn_line = view.decorations().borrow().iter().find_map(|ornament| match ornament {
         Decoration::CellLine(line) => line.position_at(view.upcast_ref(), x, y),

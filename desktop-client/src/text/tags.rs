@@ -20,7 +20,7 @@ pub(super) const ROW_PADDING: i32 = 6;
 /// hides the text from screen readers, so markup is just made too small to see.
 const HIDDEN_SIZE: i32 = 8;
 
-/// Pango treats an opacity of 0 as unset.
+/// An almost fully transparent color, since Pango treats an opacity of 0 as unset.
 const CLEAR: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.001);
 
 /// The underline for misspelled words.

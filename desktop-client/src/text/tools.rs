@@ -156,7 +156,7 @@ impl Tools {
         &self.root
     }
 
-    /// Only Markdown has formatting and a preview.
+    /// Updates the tools based on the title. Formatting and the preview are only available for Markdown.
     pub(super) fn set_title(&self, title: &str) {
         self.is_markdown.set(rustidocs_markdown::is_markdown(title));
         self.show();
@@ -204,7 +204,7 @@ impl Tools {
 
 /// The command for a key. `code` is its hardware keycode, since shifted digits vary by keyboard layout.
 fn command_for_key(key: Key, code: u32, modifiers: ModifierType) -> Option<MarkdownCommand> {
-    /// Hardware keycode of the key before `1`. The digits follow.
+    /// Hardware keycode of the key to the left of `1`. The digit keys are numbered consecutively from there.
     const BEFORE_DIGITS: u32 = 9;
     let [control, shift, alt] =
         [ModifierType::CONTROL_MASK, ModifierType::SHIFT_MASK, ModifierType::ALT_MASK]

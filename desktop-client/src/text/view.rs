@@ -19,7 +19,7 @@ pub(super) const COLUMN_WIDTH_MAX: i32 = 780;
 const SIDE_MARGIN_MIN: i32 = 24;
 
 glib::wrapper! {
-    /// The view of a text page.
+    /// The widget that displays a text document.
     pub struct DocumentView(ObjectSubclass<imp::DocumentView>)
         @extends sourceview5::View, gtk::TextView, gtk::Widget,
         @implements gtk::Buildable, gtk::ConstraintTarget, gtk::Scrollable;
@@ -71,9 +71,9 @@ impl DocumentView {
         scroller
     }
 
-    /// Keeps the visible text still when lines above it change height. GTK 4.8 updates the view's offset
-    /// correctly, but leaves out the top margin when it passes that offset to the adjustment. This handler
-    /// must be connected before the view's own.
+    /// Prevents the visible text from jumping when lines above it change height. GTK 4.8 updates the view's
+    /// offset correctly, but omits the top margin when it passes that offset to the adjustment. This handler
+    /// must be connected before the view's own handler.
     fn correct_scroll_anchoring(&self, adjustment: &gtk::Adjustment) {
         let (view, previous) = (self.downgrade(), Cell::new(0.0_f64));
         adjustment.connect_value_changed(move |adjustment| {

@@ -1,4 +1,4 @@
-//! A read-only view of a fixed text, rendered like the editor's.
+//! A read-only view that renders static text the same way as the editor.
 
 use std::cell::Cell;
 

@@ -13,7 +13,8 @@ pub fn is_narrow(window: &impl IsA<gtk::Widget>) -> bool {
     (1..NARROW_BELOW).contains(&window.width())
 }
 
-/// Shows a widget only while it fits. Its action must also be available from a menu or shortcut.
+/// Shows a widget only when there is enough space for it. Its action must also be available from a menu or
+/// shortcut.
 pub fn show_if_fits(widget: &impl IsA<gtk::Widget>) -> adw::Squeezer {
     let squeezer = adw::Squeezer::builder().allow_none(true).build();
     squeezer.add(widget);

@@ -58,7 +58,7 @@ impl Banner {
         &self.revealer
     }
 
-    /// Shows this text, or hides the banner.
+    /// Shows the given message, or hides the banner if there is no message.
     pub fn set_message(&self, words: Option<&str>) {
         if let Some(words) = words {
             self.label.set_label(words);

@@ -163,7 +163,7 @@ fn fixed_label(chars: usize) -> gtk::builders::LabelBuilder {
         .ellipsize(pango::EllipsizeMode::End)
 }
 
-/// Runs a function once a widget has its size. Scrolling any earlier has no effect.
+/// Runs a function after a widget's size has been allocated. Scrolling has no effect before then.
 fn after_layout<W: IsA<gtk::Widget>>(widget: &W, run: impl Fn(&W) + Copy + 'static) {
     widget.add_tick_callback(move |widget, _| {
         if widget.height() == 0 {

@@ -1,4 +1,4 @@
-//! The administrator dialog that lists the machines storing the documents.
+//! The admin dialog that lists the servers in the storage cluster.
 
 use std::rc::Rc;
 
@@ -16,7 +16,7 @@ struct ClusterDialog {
     machines: Rows,
 }
 
-/// Opens the list of machines.
+/// Opens the server list.
 pub fn open(around: (&adw::ApplicationWindow, Api)) {
     let page = adw::PreferencesPage::new();
     let parts =

@@ -31,7 +31,7 @@ pub fn themed_fill(fill: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
     gdk::RGBA::new(red - shift, green - shift, blue - shift, fill.alpha())
 }
 
-/// Blends two colors. `share` is the weight of the second.
+/// Blends two colors. `share` is the weight of the second color.
 pub fn blend(from: &gdk::RGBA, to: &gdk::RGBA, share: f32) -> gdk::RGBA {
     let mix = |a: f32, b: f32| a + (b - a) * share;
     gdk::RGBA::new(mix(from.red(), to.red()), mix(from.green(), to.green()), mix(from.blue(), to.blue()), 1.0)
@@ -48,7 +48,7 @@ mod tests {
     use crate::session::collaborator::PALETTE;
 
     #[test]
-    fn table_bands_turn_dark_only_in_dark_theme() {
+    fn banded_rows_use_dark_colors_only_in_dark_theme() {
         let [band, navy, dark] = ["#dae3f3", "#1f3864", "#1e1e1e"].map(|it| gdk::RGBA::parse(it).unwrap());
         assert_eq!(themed_fill(&band, &gdk::RGBA::WHITE), band);
         assert!((luminance(&dark)..0.05).contains(&luminance(&themed_fill(&band, &dark))));

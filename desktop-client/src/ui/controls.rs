@@ -83,7 +83,7 @@ pub(crate) fn groups(name: &str) -> Vec<Vec<Control>> {
     groups.filter(|group| !group.is_empty()).collect()
 }
 
-/// Builds a row of buttons. In a narrow window, it scrolls.
+/// Builds a row of buttons that scrolls when the window is too narrow.
 pub(crate) fn toolbar(name: &str, create: impl Fn(Control) -> Option<gtk::Widget>) -> gtk::ScrolledWindow {
     let row = gtk::Box::builder().css_classes(["tools"]).valign(gtk::Align::Center).build();
     for group in groups(name) {
@@ -106,7 +106,7 @@ pub(crate) fn toolbar(name: &str, create: impl Fn(Control) -> Option<gtk::Widget
         .build()
 }
 
-/// Builds a menu from the items whose conditions hold. Their actions are in the group `actions`.
+/// Builds a menu from the items whose conditions are met. Their actions belong to the `actions` group.
 pub(crate) fn menu(name: &str, actions: &str, holds: &dyn Fn(&str) -> bool) -> gio::Menu {
     let model = gio::Menu::new();
     for group in groups(name) {
@@ -124,7 +124,8 @@ pub(crate) fn menu(name: &str, actions: &str, holds: &dyn Fn(&str) -> bool) -> g
     model
 }
 
-/// Removes a closed popover from its parent, which gets the focus unless another widget has taken it.
+/// Removes a closed popover from its parent. Focus returns to the parent unless it has already moved to
+/// another widget.
 pub(crate) fn remove_popover(popover: &impl IsA<gtk::Widget>) {
     let focus = popover.root().and_then(|root| root.focus());
     if let Some(parent) = popover.parent().filter(|_| focus.is_none_or(|it| it.is_ancestor(popover))) {

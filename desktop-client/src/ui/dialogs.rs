@@ -73,8 +73,8 @@ fn present<T: 'static>(dialog: &adw::MessageDialog, value: impl Fn() -> T + 'sta
     Box::pin(async move { receiver.recv().await.flatten() })
 }
 
-/// Makes Enter in an entry click the default button of its popover or dialog. GTK would do so a quarter of a
-/// second later, and the next keystrokes would still go to the entry.
+/// Makes the Enter key in a text entry activate the default button of its popover or dialog immediately. GTK
+/// normally waits a quarter of a second, during which keystrokes would still go to the entry.
 pub fn confirm_on_return(entry: &gtk::Entry) {
     entry.connect_activate(|entry| {
         let default: Option<gtk::Widget> =

@@ -1,4 +1,4 @@
-//! Pages for a window without a document.
+//! Placeholder pages shown when the window has no document to display.
 
 use gtk::prelude::*;
 use relm4::{adw, gtk};
@@ -38,7 +38,7 @@ pub fn closed() -> adw::StatusPage {
         .build()
 }
 
-/// The page shown for a document with neither a connection nor a local copy.
+/// The page shown when the app is offline and has no local copy of the document.
 pub fn unavailable() -> adw::StatusPage {
     adw::StatusPage::builder()
         .icon_name("network-offline-symbolic")

@@ -1,4 +1,4 @@
-//! The find bar, the same for every kind of page. It is hidden until Ctrl+F.
+//! The find bar, shared by all document types. It is hidden until the user presses Ctrl+F.
 
 use gtk::glib;
 use gtk::prelude::*;
@@ -31,7 +31,7 @@ pub struct FindBar {
 }
 
 impl FindBar {
-    /// A bar with this placeholder in its entry.
+    /// Creates a find bar with the given placeholder text.
     pub fn new(placeholder: &str) -> FindBar {
         let entry = gtk::SearchEntry::builder().placeholder_text(placeholder).hexpand(true).build();
         let found = gtk::Label::builder().css_classes(["dim-label", "numeric"]).build();
@@ -53,12 +53,13 @@ impl FindBar {
         &self.bar
     }
 
-    /// The match count label, which the page fills in.
+    /// Returns the match count label. The editor sets its text.
     pub fn count_label(&self) -> &gtk::Label {
         &self.found
     }
 
-    /// Calls `on_event` for every event. `on_event` must not hold the bar, because the bar holds `on_event`.
+    /// Calls `on_event` for every event. The bar owns `on_event`, so `on_event` must not keep a strong
+    /// reference to the bar.
     pub fn connect_event(&self, on_event: impl Fn(FindEvent) + Clone + 'static) {
         let report = on_event.clone();
         self.entry.connect_search_changed(move |entry| report(FindEvent::Words(entry.text().into())));

@@ -276,7 +276,7 @@ impl Panel<HistoryDialog> {
         button
     }
 
-    /// Restores a version or reverts edits, and offers to undo that.
+    /// Restores a version or reverts edits, then shows an Undo button.
     async fn restore_or_revert(self: &Rc<Self>, part: &str, body: Value) -> PanelResult {
         let answer: Value = self.api.call(Method::POST, &format!("{}/{part}", self.parts.path), body).await?;
         self.show_toast(answer["undo"].as_str());

@@ -1,4 +1,4 @@
-//! Line icons in the text color. The web app draws the same SVG paths.
+//! Outline icons drawn in the current text color. The web app uses the same SVG paths.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -63,7 +63,7 @@ fn draw(name: &str, context: &cairo::Context, color: &gdk::RGBA, scale: i32) -> 
     Ok(context.paint()?)
 }
 
-/// An icon above a bar in the active cell's color.
+/// An icon with a color bar underneath that shows the active cell's color.
 pub(crate) struct ColorIcon {
     area: gtk::DrawingArea,
     color: Rc<Cell<Option<gdk::RGBA>>>,

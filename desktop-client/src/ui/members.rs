@@ -1,4 +1,4 @@
-//! The team members and audit log dialogs, both for administrators.
+//! The admin dialogs for managing team members and viewing the audit log.
 
 use std::cell::RefCell;
 use std::rc::Rc;

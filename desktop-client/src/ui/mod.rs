@@ -5,13 +5,13 @@
 //! - [`sidebar`]: the document list.
 //! - [`collaborators`]: the users in the document.
 //! - [`status_bar`], [`banner`]: connection and save status.
-//! - [`other_roots`]: the banner about data other than the text or sheets.
-//! - [`empty`]: pages without a document.
-//! - [`comments`]: the threads beside a page.
+//! - [`other_roots`]: the banner shown when a document contains data other than text or sheets.
+//! - [`empty`]: placeholders shown when no document is open.
+//! - [`comments`]: the comments panel.
 //! - [`find_bar`]: a page's find bar.
 //! - [`dialogs`]: prompts, about, shortcuts.
-//! - [`panel`]: dialogs that send requests. They are [`share`], [`history`] with [`changes`], [`trash`] and
-//!   [`members`], [`cluster`].
+//! - [`panel`]: the base for dialogs that send requests, namely [`share`], [`history`] (with [`changes`]),
+//!   [`trash`], [`members`] and [`cluster`].
 //! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.
 //! - `controls`, `icons`: the toolbars, menus and icons shared with the web app.
 //! - [`adaptive`]: widgets that adapt to a narrow window.
@@ -48,5 +48,5 @@ pub(crate) mod testing;
 pub mod trash;
 pub mod watch;
 
-/// How long a user's name stays next to their caret or selection after they move.
+/// How long a user's name label stays visible after their caret or selection moves.
 pub const NAME_SHOWN: Duration = Duration::from_secs(4);

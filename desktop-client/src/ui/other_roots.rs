@@ -1,4 +1,5 @@
-//! The banner about document data other than the text or sheets, with a button to remove it.
+//! The banner shown when a document contains data other than text or sheets. It has a button that removes the
+//! extra data.
 
 use std::cell::RefCell;
 use std::rc::Rc;

@@ -5,7 +5,7 @@ use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
 
-/// An image's pixels. Only the UI thread may turn them into a texture.
+/// Decoded pixel data. It can only be converted to a texture on the UI thread.
 pub struct Pixels {
     bytes: glib::Bytes,
     width: i32,

@@ -8,7 +8,7 @@ use relm4::gtk;
 
 use crate::i18n::tr;
 
-/// Shows the print dialog and prints. Given a path, writes a PDF there instead.
+/// Shows the print dialog and runs the print job. If a path is given, writes a PDF file to that path instead.
 pub(crate) async fn run(
     window: &gtk::Window,
     operation: gtk::PrintOperation,

@@ -1,5 +1,5 @@
-//! The Share dialog: share a document with members, through links with a role and expiry, or just by its
-//! address. It uses the web app's wording (`doc-service/web/src/share`).
+//! The Share dialog. Users can give members access, create links with a role and an expiration, or copy the
+//! document's URL. The wording matches the web app (`doc-service/web/src/share`).
 
 use std::rc::Rc;
 
@@ -47,7 +47,7 @@ const ENDS: [(Option<&str>, &str); 4] = [
     (None, msgid("Never")),
 ];
 
-/// Shown when sharing a document on a service without tokens.
+/// The message shown in the Share dialog when the service does not require tokens.
 const OPEN_TO_ALL: &str = msgid("Anyone with access to this server can open this link and edit.");
 
 /// Shown to users who cannot create links.
@@ -144,7 +144,7 @@ pub fn open(
 }
 
 impl Panel<ShareDialog> {
-    /// Shows the document's plain address, which grants no access.
+    /// Shows the document's plain URL, which does not grant access on its own.
     fn address_row(self: &Rc<Self>, url: String, hint: &str) -> adw::ActionRow {
         let row = row(&url, hint, []);
         row.set_title_lines(1);

@@ -27,7 +27,7 @@ const LAYOUT_WAIT: Duration = Duration::from_millis(120);
 
 const NO_DOCUMENTS: &str = msgid("No documents yet");
 
-/// The views. Folders follow them in the same drop-down.
+/// The built-in list views. Folders are listed after them in the same drop-down.
 const VIEWS: [(DocumentListView, &str); 5] = [
     (DocumentListView::All, msgid("All documents")),
     (DocumentListView::Recent, msgid("Recent")),
@@ -69,8 +69,8 @@ struct Row {
 }
 
 impl Sidebar {
-    /// Creates an empty list. `chosen` is called when the user picks a document, and `searched` on each new
-    /// search or view.
+    /// Creates an empty list. `chosen` is called when the user selects a document, and `searched` is called
+    /// whenever the search text or the view changes.
     pub fn new(
         chosen: impl Fn(DocumentId, DocumentKind) + 'static,
         searched: impl Fn(ListFilter) + 'static,
@@ -213,7 +213,7 @@ impl Sidebar {
         folders.into_iter().for_each(|folder| names.append(folder));
     }
 
-    /// Shows search results, if that search is still current.
+    /// Shows search results, unless the query has changed in the meantime.
     pub fn show_results(
         &self,
         asked: ListFilter,
@@ -251,7 +251,7 @@ impl Sidebar {
         older.iter().chain(&*recent).chain(&found.1).map(|entry| (entry.id.clone(), entry.clone())).collect()
     }
 
-    /// Existing rows are reused so they keep their focus and open menus.
+    /// Redraws the list. Existing rows are reused so that focus and open menus are preserved.
     fn draw(&self, open: Option<&DocumentId>) {
         let entries = self.entries(open);
         let mut gone = std::mem::take(&mut *self.rows.borrow_mut());

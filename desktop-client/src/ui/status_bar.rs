@@ -21,7 +21,7 @@ pub struct StatusBar {
 }
 
 impl StatusBar {
-    /// An empty status bar.
+    /// Creates an empty status bar.
     #[expect(clippy::new_without_default, reason = "`Default` should not create widgets")]
     pub fn new() -> StatusBar {
         let icon = gtk::Image::builder().pixel_size(14).build();

@@ -1,8 +1,8 @@
-//! Displays for widget tests.
+//! X11 displays for widget tests.
 //!
-//! Tests borrow X servers from a pool. A test has its server to itself while it runs, and its windows, focus
-//! and clipboard disappear with its process. Each test is a separate process, so the pool is a directory of
-//! lock files. A server exits when it has been idle for [`IDLE_SECONDS`].
+//! Tests borrow X servers from a pool. Each test has exclusive use of its server, and its windows, focus and
+//! clipboard contents are cleared when it exits. Because tests run in separate processes, the pool is
+//! implemented as a directory of lock files. A server exits after being idle for [`IDLE_SECONDS`].
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -110,7 +110,8 @@ fn start_server(log: &Path) {
         .expect("Xvfb starts");
 }
 
-/// Connects to the server that writes `log`, if it is running. Returns its display number too.
+/// Connects to the server that writes to `log`, if it is running. Returns the connection and the display
+/// number.
 fn connect(log: &Path) -> Option<(u32, UnixStream)> {
     let number = fs::read_to_string(log).ok()?.lines().find_map(|line| line.parse().ok())?;
     let mut connection = UnixStream::connect(format!("/tmp/.X11-unix/X{number}")).ok()?;

@@ -1,4 +1,4 @@
-//! A test's servers: a cluster and a document service.
+//! The servers used by a test: a cluster and a document service.
 
 use std::path::Path;
 use std::process::Command;
@@ -45,7 +45,7 @@ impl Backend {
         format!("ws://{}", self.service.address())
     }
 
-    /// A link that `rustidocs-server token` prints for these arguments.
+    /// Returns the link that `rustidocs-server token` prints for the given arguments.
     pub(crate) fn link(&self, arguments: &str) -> String {
         let mut server = Command::new(binary::workspace_binary(binary::SERVER));
         server

@@ -15,7 +15,7 @@ fn cell_center(col: u32, row: u32) -> (f64, f64) {
 }
 
 #[test]
-fn shared_budget_is_correct_to_the_cent() {
+fn shared_budget_spreadsheet_has_exact_totals() {
     let desktop = Desktop::new(Backend::with_nodes(3));
     let ana = desktop.sheet("Ana", "budget");
     // Ben connects to the cluster directly.

@@ -10,7 +10,7 @@ use crate::backend::Backend;
 use crate::desktop::{AppWindow, Desktop};
 
 #[test]
-fn users_edit_document_concurrently() {
+fn users_can_edit_a_document_concurrently() {
     let mut desktop = Desktop::new(Backend::new());
     let ana = desktop.window("Ana", "notes");
     ana.wait_label("All changes saved");
@@ -80,7 +80,8 @@ fn take_turns_and_undo(ana: &AppWindow, ben: &AppWindow) {
     ana.wait_label("All changes saved");
 }
 
-/// A character is not sent while it is being composed, and remote edits do not interrupt it.
+/// Checks that a character is not sent while it is being composed, and that remote edits do not interrupt the
+/// composition.
 fn compose_a_character(ana: &AppWindow, ben: &AppWindow) {
     ana.type_text("caf");
     ben.wait_text("caf");

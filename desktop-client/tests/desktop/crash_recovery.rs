@@ -1,4 +1,4 @@
-//! Kills every process, including the apps, during typing, then restarts them.
+//! Kills every process, including the desktop apps, while users are typing, and then restarts everything.
 //!
 //! The test records the words that appeared in each user's window. If the window reported them as *saved*,
 //! they must be in the cluster. Unsaved words must be recovered from the killed window's journal when the
@@ -90,8 +90,9 @@ fn edits_are_recovered_after_killing_everything() {
     assert!(by_journal > 0, "no kill came between a word and its way to the cluster");
 }
 
-/// Each user types a few words and waits until they are saved. They take turns. Otherwise the other user's
-/// characters could arrive at the end of the text, and the new words would start mid-word.
+/// Has each user type a few words and wait until they are saved. The users take turns, because otherwise
+/// remote characters could arrive at the end of the text and the new input would start in the middle of a
+/// word.
 fn type_burst(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords]) {
     for (place, (window, person)) in windows.iter().zip(PEOPLE).enumerate() {
         window.wait_for("everybody's words", |sight| seen.iter().all(|seen| contains_all(sight, &seen.kept)));
@@ -145,8 +146,8 @@ fn observe_typing(windows: &[AppWindow], round: usize, seen: &mut [ObservedWords
     }
 }
 
-/// Kills everything with SIGKILL, in random order. Every other round, the servers are killed first and typing
-/// continues, so the windows crash with words that exist nowhere else.
+/// Kills all processes with SIGKILL, in random order. In every other round, the servers are killed first
+/// while typing continues, so the apps crash with edits that only exist locally.
 fn kill_everything(
     desktop: &mut Desktop,
     windows: [AppWindow; 2],
@@ -205,7 +206,7 @@ fn shuffle<T>(items: &mut [T], rng: &mut Rng) {
     }
 }
 
-/// Generates a unique word for this user that is not a substring of any other.
+/// Generates a unique word for this user. No generated word is a substring of another.
 fn word(person: &str, round: usize, number: usize) -> String {
     format!("{person}{round}-{number}.")
 }

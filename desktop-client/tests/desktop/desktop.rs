@@ -1,4 +1,4 @@
-//! A test's desktop: display, session bus, windows and keyboard.
+//! The desktop environment for a test, including the display, session bus, windows and keyboard.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,8 @@ use crate::backend::Backend;
 /// Initial and maximum interval for polling a window. Each poll costs the app CPU time.
 const LOOK_PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(200));
 
-/// Without a GPU, every frame of an animation or a blinking caret is drawn by the CPU.
+/// GTK settings that disable animations and caret blinking. Without a GPU, the CPU would have to render every
+/// frame.
 const GTK_SETTINGS: &str = "[Settings]\ngtk-enable-animations=false\ngtk-cursor-blink=false\n";
 
 /// A test's servers, display and session bus. Fields are dropped in order, so each process stops before its
@@ -267,7 +268,7 @@ impl AppWindow {
         self.wait_for(words, |sight| sight.has_text(words));
     }
 
-    /// Suspends the app while `work` runs, like closing a laptop.
+    /// Suspends the app while `work` runs, to simulate closing a laptop lid.
     pub(crate) fn while_suspended(&self, work: impl FnOnce()) {
         self.process.pause();
         work();
@@ -329,7 +330,7 @@ impl AppWindow {
         self.wait_size(width, height);
     }
 
-    /// Waits until the window has this size, and its content fits.
+    /// Waits until the window has the given size and its content fits.
     #[track_caller]
     pub(crate) fn wait_size(&self, width: u32, height: u32) {
         let id = self.x11_id().expect("the window is open");

@@ -14,7 +14,7 @@ const NEEDS_CONNECTION: &str = "This action isn’t available offline. Reconnect
 const DELETE_FIRST: [&str; 6] = ["ctrl+k", "Return", "Tab", "space", "Up", "Return"];
 
 #[test]
-fn users_create_switch_and_delete_documents() {
+fn users_can_create_switch_and_delete_documents() {
     let mut desktop = Desktop::new(Backend::new());
     let ben = start_before_the_service(&mut desktop);
     survive_queries_for_closed_windows(&ben);

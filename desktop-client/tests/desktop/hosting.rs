@@ -1,5 +1,5 @@
-//! The service deployed as in `docs/hosting/setup.md`, with users on other machines. They connect by host
-//! name, over plain HTTP, with a 100 ms round-trip time (`doc-service/tests/node/line.mjs`).
+//! Tests the deployment described in `docs/hosting/setup.md` with remote users. They connect by host name
+//! over plain HTTP, with a 100 ms round-trip time (`doc-service/tests/node/line.mjs`).
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -107,7 +107,7 @@ fn guest_reviewed_minutes_open_in_libreoffice() {
     });
 }
 
-/// Starts the service as the guide describes. Returns it with an owner link and a writer link.
+/// Starts the service as described in the guide. Returns the service, an owner link and a writer link.
 fn start(servers: &Servers) -> (Process, [String; 2]) {
     let ([start], [invite]) = (commands("Start"), commands("Invite users"));
     // `script` runs the service in a pseudo-terminal.

@@ -7,7 +7,7 @@ use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 #[test]
-fn third_party_editor_data_is_shown_and_can_be_removed() {
+fn data_from_third_party_editor_is_shown_and_can_be_removed() {
     let desktop = Desktop::new(Backend::new());
     view_a_foreign_document(&desktop);
     remove_a_foreign_root(&desktop);

@@ -1,4 +1,4 @@
-//! The same steps produce the same workbook on desktop, web and API.
+//! Checks that the same steps produce the same workbook in the desktop app, the web app and the API.
 
 use std::path::Path;
 
@@ -35,7 +35,7 @@ fn cells(documents: &str, id: &str) -> Vec<(String, String)> {
 }
 
 #[test]
-fn desktop_web_and_api_produce_same_workbook() {
+fn desktop_app_web_app_and_api_produce_the_same_workbook() {
     let desktop = Desktop::new(Backend::new());
     let documents = format!("http://{}/documents", desktop.backend.service.address());
     for id in ["page", "api"] {

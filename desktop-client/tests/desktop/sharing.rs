@@ -5,7 +5,7 @@ use crate::desktop::{AppWindow, Desktop};
 use crate::session::SessionClient;
 
 #[test]
-fn links_let_guests_write_comment_or_read() {
+fn share_links_grant_guests_write_comment_or_read_access() {
     let mut desktop = Desktop::new(Backend::with_links());
     let ana = desktop.open(&["--server", &desktop.backend.link("--everything --role admin"), "notes"], "Ana");
     ana.wait_label("All changes saved");

@@ -30,7 +30,7 @@ pub(crate) struct ClientGroup {
 }
 
 impl ClientGroup {
-    /// Opens a document for this many clients.
+    /// Opens a document with the given number of clients.
     pub(crate) async fn open(target: &TargetDocument, clients: usize) -> (ClientGroup, Vec<Sender>) {
         let mut audience = ClientGroup {
             target: target.clone(),

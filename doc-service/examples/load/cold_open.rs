@@ -1,4 +1,4 @@
-//! Opens a large document that the server has stored and closed.
+//! Benchmarks opening a large document that is stored but no longer loaded on the server.
 
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 use serde_json::{Value, json};
@@ -21,8 +21,8 @@ pub(crate) async fn upload(target: &TargetDocument, typed: &[u8]) -> String {
     }
 }
 
-/// Uploads a document, then opens it `times` times, each after a pause with no clients. Measures the time
-/// from connecting until the client has the full text.
+/// Uploads a document, then opens it `times` times, leaving it idle with no clients before each run. Measures
+/// the time from connecting until the client has received the full text.
 pub(crate) async fn run(target: &TargetDocument, typed: &[u8], times: usize, pause: Duration) -> Value {
     let text = upload(target, typed).await;
     let (mut took_ms, mut bytes) = (Vec::new(), 0);

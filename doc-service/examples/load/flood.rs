@@ -1,5 +1,5 @@
-//! Measures one document's throughput in edits per second, from publishing over RESP (log and channel) until
-//! a WebSocket client has received them all.
+//! Measures single-document throughput in edits per second. Edits are published over RESP (to the log and the
+//! channel), and timing stops when a WebSocket client has received all of them.
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;

@@ -1,9 +1,10 @@
 //! Load generator for a running document service or Hocuspocus (`--protocol hocuspocus`). Prints one JSON
 //! object.
 //!
-//! With `--pid`, also reports the CPU time and memory of that process and its children. Repeat the option for
-//! a standalone node. CPU time is measured from the first edit until 3.5 s after the last, when the documents
-//! are stored. A line on stderr signals a profiler to start.
+//! With `--pid`, it also reports the CPU time and memory usage of that process and its children. Repeat the
+//! option to include a standalone node. CPU time is measured from the first edit until 3.5 s after the last
+//! edit, by which time the documents have been stored. A line printed to stderr marks when profiling should
+//! start.
 //!
 //! ```text
 //! cargo build --release -p doc-service --example load

@@ -1,4 +1,5 @@
-//! Reader churn during typing. Each reader connects, reads the whole document, disconnects, and repeats.
+//! Simulates reader churn while users are typing. Each reader repeatedly connects, reads the whole document
+//! and disconnects.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -44,7 +44,7 @@ impl ClientReplica {
         self.ends.push((self.bytes.len(), Instant::now()));
     }
 
-    /// Returns the characters first received since the last call.
+    /// Returns the new characters received since the last call.
     pub(crate) fn take_arrivals(&mut self) -> Vec<ReceivedChar> {
         let mut news = Vec::new();
         for (update, at) in self.updates().skip(self.known) {

@@ -22,7 +22,7 @@ struct TypistResult {
     _sender: Sender,
 }
 
-/// The number of users per document and how they type.
+/// The number of users per document and their typing behavior.
 pub(crate) struct Workload {
     pub(crate) clients: usize,
     /// Number of clients that type. The others only read.

@@ -65,7 +65,8 @@ impl Provider {
     ///
     /// # Errors
     ///
-    /// The state belongs to another attempt, the provider rejects the code, or its token is invalid.
+    /// Fails if the state belongs to another sign-in attempt, the provider rejects the code, or the returned
+    /// token is invalid.
     pub fn finish<'a>(
         &'a self,
         http: Transport,

@@ -1,4 +1,4 @@
-//! Replaces the sign-in flow in builds without the `client` feature. Every call fails.
+//! A stub of the sign-in flow for builds without the `client` feature. Every call fails.
 
 use crate::{OidcUser, Provider, SignInAttempt, Transport};
 

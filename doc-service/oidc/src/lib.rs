@@ -1,6 +1,7 @@
 //! OpenID Connect sign-in: the authorization code flow with PKCE (OpenID Connect Core 1.0, 3.1; RFC 7636).
 //!
-//! The `openidconnect` crate does all validation. Its types are slow to compile, so they stay in this crate.
+//! The `openidconnect` crate does all validation. Its types are slow to compile, so they are not exposed
+//! outside this crate.
 //!
 //! # Examples
 //!
@@ -46,7 +47,7 @@ pub struct Provider {
     pub client_secret: Option<String>,
 }
 
-/// The secrets of a sign-in in progress.
+/// The secrets for a pending sign-in attempt.
 pub struct SignInAttempt {
     state: String,
     nonce: String,

@@ -54,7 +54,7 @@ impl WordIndex {
     ///
     /// # Errors
     ///
-    /// A thread cannot be spawned, or another update is running.
+    /// Fails if a thread cannot be spawned or another update is running.
     pub fn update(&self, texts: &[(u64, String)]) -> Result<(), Error> {
         // A writer owns threads and a large buffer, so it is not cached.
         let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).build();
@@ -98,7 +98,7 @@ impl WordIndex {
     }
 }
 
-/// Splits text into words. Scripts without spaces yield overlapping bigrams.
+/// Splits text into words. Text in writing systems that do not use spaces is split into overlapping bigrams.
 pub fn words(text: &str) -> impl Iterator<Item = &str> {
     let is_unspaced =
         |letter: char| matches!(letter, '\u{e00}'..='\u{109f}' | '\u{2e80}'..='\u{d7ff}' | '\u{20000}'..);

@@ -1,10 +1,10 @@
 //! Decides which web pages can use the service, based on the `Host` and `Origin` headers.
 //!
-//! Any page can make a browser send requests to any address, including localhost. API clients send no
-//! `Origin` and are let through.
+//! Any web page can make a browser send requests to any address, including localhost. API clients do not send
+//! an `Origin` header, so they are allowed.
 //!
-//! - **Cross-origin requests.** A page receives a response only if the service served it, or if
-//!   `--allow-origin` lists its origin.
+//! - **Cross-origin requests.** The service only responds to its own pages and to pages whose origin is
+//!   listed in `--allow-origin`.
 //! - **DNS rebinding.** The owner of a domain can point it at 127.0.0.1, so that its pages have the same
 //!   origin as the service. When tokens are not required, the service therefore only responds to known host
 //!   names.
@@ -20,7 +20,7 @@ use url::{Position, Url};
 pub struct AllowedOrigins {
     /// `--allow-origin` values, normalized as in browsers.
     pub origins: Vec<String>,
-    /// `--allow-host` values, with the port unless it is the default.
+    /// The `--allow-host` values. The port is omitted if it is the default port.
     pub hosts: Vec<String>,
     /// True if requests for unknown hosts and proxied requests are rejected, which is the case when tokens
     /// are not required.
@@ -78,8 +78,8 @@ impl AllowedOrigins {
     ///
     /// # Errors
     ///
-    /// [`OriginRejection::Origin`] or [`OriginRejection::Site`] if the request came from a disallowed origin.
-    /// When host checking is enabled, also [`OriginRejection::Host`] for an unknown host and
+    /// Returns [`OriginRejection::Origin`] or [`OriginRejection::Site`] if the request came from a disallowed
+    /// origin. When host checking is enabled, also returns [`OriginRejection::Host`] for an unknown host and
     /// [`OriginRejection::Proxy`] for a proxied request.
     pub fn check(&self, source: RequestSource<'_>) -> Result<AllowedSender, OriginRejection> {
         if self.checks_host && source.has_proxy {
@@ -128,7 +128,8 @@ impl AllowedOrigins {
 ///
 /// # Errors
 ///
-/// [`ParseOriginError`] if the string is not a URL with a host, or has a user, wildcard, path or query.
+/// Returns [`ParseOriginError`] if the string is not a URL with a host, or has a user, wildcard, path or
+/// query.
 pub fn normalize_origin(text: &str) -> Result<String, ParseOriginError> {
     let url = Url::parse(text.trim_end_matches('/')).map_err(|_| ParseOriginError)?;
     // `Url::origin` does not support app schemes, such as `tauri://localhost`.
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn other_origins_can_link_but_not_embed() {
+    fn other_origins_can_link_to_the_app_but_not_embed_it() {
         let site = |site, mode| {
             allowed_origins().check(RequestSource {
                 site: Some(site),

@@ -48,7 +48,8 @@ impl Audit {
         Audit { client, recent: Mutex::default(), hasher: RandomState::new() }
     }
 
-    /// Records a user action. If the cluster does not accept the entry, it goes to the service log.
+    /// Records a user action. If the entry cannot be stored in the cluster, it is written to the service log
+    /// instead.
     pub async fn record(
         &self,
         claims: &Claims,
@@ -81,7 +82,7 @@ impl Audit {
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Fails if the request to the cluster is unsuccessful.
     pub async fn entries(&self, before: Option<LogId>) -> Result<Vec<AuditEntry>, ClientError> {
         let (end, mut entries) = (before.map_or("+".to_owned(), |id| format!("({id}")), Vec::new());
         for key in [KEY, FAILURES_KEY] {

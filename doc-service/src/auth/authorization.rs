@@ -8,10 +8,10 @@
 //!
 //! # When the cluster does not answer
 //!
-//! The connection keeps its access and retries at the [`AGAIN`] interval. This is safe because a document's
-//! links are in the same slot as its update log, so no edit can be logged while the links are unreadable. If
-//! the outage lasts too long, the room disconnects all its clients. New connections are only admitted once
-//! the cluster responds. Token expiry does not depend on the cluster.
+//! While the cluster is unavailable, the connection keeps its access and retries at the [`AGAIN`] interval.
+//! This is safe because a document's links are in the same slot as its update log, so no edit can be logged
+//! while the links are unreadable. If the outage lasts too long, the room disconnects all its clients. New
+//! connections are only admitted once the cluster responds. Token expiry does not depend on the cluster.
 
 use std::sync::Arc;
 
@@ -48,7 +48,7 @@ impl Authorization {
     ///
     /// # Errors
     ///
-    /// The same as for [`Auth::role`].
+    /// Returns the same errors as [`Auth::role`].
     pub async fn begin(
         auth: Arc<Auth>,
         claims: Claims,
@@ -116,7 +116,7 @@ impl Authorization {
     }
 }
 
-/// Waits until permissions may have changed in this document, or in all documents.
+/// Waits for a permission change notification that applies to this document or to all documents.
 pub async fn permissions_changed(changes: &mut Receiver<Option<DocumentId>>, document: Option<&DocumentId>) {
     while let Ok(Some(changed)) = changes.recv().await {
         if document.is_some_and(|own| changed == *own || changed == super::scope::outermost(own)) {

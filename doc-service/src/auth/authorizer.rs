@@ -1,4 +1,4 @@
-//! All authorization decisions: who can do what with which document.
+//! Central authorization logic. Decides which actions each user can perform on each document.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -53,15 +53,15 @@ pub enum AccessDenied {
     /// There is no valid token.
     #[error(transparent)]
     Token(#[from] TokenValidationError),
-    /// The token has a different scope. Also returned for nonexistent documents, to avoid revealing which ids
-    /// are in use.
+    /// The resource is outside the token's scope. Also returned for nonexistent documents, to avoid revealing
+    /// which ids are in use.
     #[error("this resource does not exist, or your link or token does not grant access to it")]
     Elsewhere,
     /// The role is insufficient.
     #[error("this action requires the {0} role")]
     Role(AccessRole),
-    /// A workspace token cannot choose a new document's id. Content without metadata may already use that id,
-    /// and would become part of the workspace.
+    /// The id of a new document cannot be specified when using a workspace token. The id might already be
+    /// used by content that has no metadata, and that content would become part of the workspace.
     #[error("a workspace token cannot choose document ids: omit the id to have one generated")]
     ChosenId,
     /// The cluster is unavailable.
@@ -79,7 +79,7 @@ pub enum ListScope {
 }
 
 impl Auth {
-    /// Creates the service's authorizer. Without keys, everyone has full access.
+    /// Creates the service's authorizer. If no keys are configured, everyone has full access.
     pub fn new(client: Client, keys: Option<Keys>, allowed_origins: AllowedOrigins) -> Auth {
         let (changes, _) = broadcast::channel(LINK_CHANGES_MAX);
         let (links, catalog) = (Links::new(client.clone()), Catalog::new(client.clone()));
@@ -97,13 +97,13 @@ impl Auth {
         }
     }
 
-    /// Returns the permissions for a token sent from this address. If its key is unknown, waits for the JWKS
-    /// to be refreshed.
+    /// Returns the permissions for a token sent from the given address. If the token's signing key is
+    /// unknown, waits for the JWKS to be refreshed.
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Token`] if a token is required and it is missing, fails [`Keys::check`], or is no
-    /// longer valid.
+    /// Returns [`AccessDenied::Token`] if a token is required and it is missing, fails [`Keys::check`], or is
+    /// no longer valid.
     pub async fn authenticate(&self, token: Option<&str>, from: String) -> Result<Claims, AccessDenied> {
         let mut claims = Claims { from, ..Claims::unrestricted() };
         let Some(keys) = &self.keys else { return Ok(claims) };
@@ -155,8 +155,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if it is
-    /// expired or revoked, [`AccessDenied::Away`] if the cluster is unavailable.
+    /// Returns [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if
+    /// it is expired or revoked, or [`AccessDenied::Away`] if the cluster is unavailable.
     pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
         if claims.is_expired(now_s()) {
             return Err(TokenValidationError::Expired.into());
@@ -199,8 +199,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Token`] if any of the link's creators has lost access, [`AccessDenied::Away`] if the
-    /// cluster is unavailable.
+    /// Returns [`AccessDenied::Token`] if any of the link's creators has lost access, or
+    /// [`AccessDenied::Away`] if the cluster is unavailable.
     pub async fn link_role(&self, document: &DocumentId, id: &str) -> Result<AccessRole, AccessDenied> {
         let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
         for _ in 0..LINK_CHAIN_MAX {
@@ -232,7 +232,7 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Role`] if the role is too low, and the errors of [`Self::role`].
+    /// Returns [`AccessDenied::Role`] if the role is insufficient, or any error from [`Self::role`].
     pub async fn require_role(
         &self,
         claims: &Claims,
@@ -254,12 +254,12 @@ impl Auth {
         covers.then_some(claims.role)
     }
 
-    /// Returns a new document's sharing settings: private if a user creates it, workspace-wide if an API
-    /// client does. Only members own documents.
+    /// Returns the sharing settings for a new document. Documents created by users are private, and documents
+    /// created by API clients are shared with the workspace. Only members can own documents.
     ///
     /// # Errors
     ///
-    /// The cluster is unavailable.
+    /// Fails if the cluster is unavailable.
     pub async fn initial_sharing(&self, claims: &Claims) -> Result<Option<Sharing>, AccessDenied> {
         let Some(owner) = claims.member() else { return Ok(None) };
         let is_program =
@@ -281,8 +281,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is for one workspace or document, [`AccessDenied::Role`] if
-    /// the role is too low.
+    /// Returns [`AccessDenied::Elsewhere`] if the token is for one workspace or document, or
+    /// [`AccessDenied::Role`] if the role is too low.
     pub fn require_global_role(&self, claims: &Claims, needed: AccessRole) -> Result<(), AccessDenied> {
         match claims.scope {
             TokenScope::Everything => require_at_least(claims.role, needed),
@@ -294,9 +294,9 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is for another workspace or document, [`AccessDenied::Role`]
-    /// if it cannot write, [`AccessDenied::ChosenId`] if a workspace token specifies an id. A document token
-    /// can also fail as in [`Self::role`].
+    /// Returns [`AccessDenied::Elsewhere`] if the token is for another workspace or document,
+    /// [`AccessDenied::Role`] if it cannot write, or [`AccessDenied::ChosenId`] if a workspace token
+    /// specifies an id. A document token can also fail as in [`Self::role`].
     pub async fn authorize_create(
         &self,
         claims: &Claims,
@@ -328,8 +328,8 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is not for this workspace. A token for a document can also
-    /// fail as in [`Self::role`].
+    /// Returns [`AccessDenied::Elsewhere`] if the token is not for this workspace. A token for a document can
+    /// also fail as in [`Self::role`].
     pub async fn list_scope(
         &self,
         claims: &Claims,
@@ -355,7 +355,7 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`AccessDenied::Elsewhere`] if the token is for specific documents.
+    /// Returns [`AccessDenied::Elsewhere`] if the token is for specific documents.
     pub fn role_in_list(&self, claims: &Claims) -> Result<AccessRole, AccessDenied> {
         match claims.scope {
             TokenScope::Everything | TokenScope::Workspace(_) => Ok(claims.role),
@@ -365,7 +365,7 @@ impl Auth {
         }
     }
 
-    /// Returns the access reported to a client with this role in a document.
+    /// Returns the access details to report to a client that has the given role for a document.
     pub fn access(&self, claims: &Claims, role: AccessRole) -> Access {
         let super::Identity { name, id: user } = claims.identity.clone().unwrap_or_default();
         let (member, links) =
@@ -378,7 +378,7 @@ impl Auth {
         self.keys.as_ref().is_some_and(Keys::can_sign)
     }
 
-    /// Signs a token. Returns `None` without a secret.
+    /// Signs a token. Returns `None` if no secret is configured.
     pub fn sign(&self, claims: &Claims) -> Option<String> {
         self.keys.as_ref()?.sign(claims)
     }
@@ -387,7 +387,7 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn change_link(
         &self,
         document: &DocumentId,
@@ -404,28 +404,28 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn revoke_link(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let is_removed = self.links.remove(document, id).await?;
         self.announce(Some(document)).await;
         Ok(is_removed)
     }
 
-    /// Makes open connections recheck their permissions, for one document or all.
+    /// Makes open connections recheck their permissions for one document or for all documents.
     pub fn links_changed(&self, document: Option<&DocumentId>) {
         // Without open connections, there is no one to notify.
         let _ = self.changes.send(document.cloned());
     }
 
-    /// Notifies all services of a permission change that affects one document or potentially all. Returns
-    /// once the change is saved.
+    /// Notifies all service instances of a permission change, which may affect one document or all documents.
+    /// Returns once the change is saved.
     pub async fn announce(&self, document: Option<&DocumentId>) {
         self.links_changed(document);
         announce::links(&self.client, document).await;
         self.wait_saved().await;
     }
 
-    /// Waits until every primary has saved its data. A crash must not restore revoked access.
+    /// Waits until every primary has saved its data, so that a crash cannot restore revoked access.
     pub async fn wait_saved(&self) {
         if let Err(error) = self.client.verify_saving(SAVED_DEADLINE).await {
             tracing::warn!(%error, "could not confirm that a permission change was saved");
@@ -467,7 +467,7 @@ fn require_at_least(role: AccessRole, needed: AccessRole) -> Result<(), AccessDe
     if role >= needed { Ok(()) } else { Err(AccessDenied::Role(needed)) }
 }
 
-/// The wall clock, in Unix seconds.
+/// Returns the current time as a Unix timestamp in seconds.
 pub fn now_s() -> u64 {
     now_ms() / 1_000
 }

@@ -88,7 +88,7 @@ pub enum TokenValidationError {
 }
 
 impl Claims {
-    /// Everyone's permissions when tokens are not required.
+    /// Returns the permissions granted to everyone when tokens are not required.
     pub fn unrestricted() -> Claims {
         let (identity, expires, link, pass, from) = Default::default();
         Claims { scope: TokenScope::Everything, role: AccessRole::Admin, identity, expires, link, pass, from }
@@ -114,8 +114,9 @@ impl Claims {
     ///
     /// # Errors
     ///
-    /// [`TokenValidationError::Claim`] if a claim is missing or invalid, [`TokenValidationError::Early`] or
-    /// [`TokenValidationError::Expired`] if the token is not valid at `now_s`.
+    /// Returns [`TokenValidationError::Claim`] if a claim is missing or invalid,
+    /// [`TokenValidationError::Early`] or [`TokenValidationError::Expired`] if the token is not valid at
+    /// `now_s`.
     pub fn read(raw_claims: &RawClaims, now_s: u64) -> Result<Claims, TokenValidationError> {
         let role = string_claim(raw_claims, "role", "role must be a string")?
             .ok_or(TokenValidationError::Claim("role is missing"))?;
@@ -151,8 +152,9 @@ impl Claims {
         self.expires.is_some_and(|expires| expires <= now_s)
     }
 
-    /// Returns a key that identifies the user: the id in the token or, if there is none, all of its claims.
-    /// All users of a share link therefore count as one user. Returns `None` if tokens are not required.
+    /// Returns a key that identifies the user. The key is the user id in the token, or the full set of claims
+    /// if the token has no id. All users of a share link therefore count as one user. Returns `None` if
+    /// tokens are not required.
     pub fn holder(&self) -> Option<String> {
         let identity = self.identity.as_ref()?;
         let id = identity.id.as_ref().map(|id| format!("id {id}"));
@@ -218,7 +220,7 @@ fn scope(raw_claims: &RawClaims) -> Result<TokenScope, TokenValidationError> {
     }
 }
 
-/// Parses the `documents` claim. The token size limit caps the list.
+/// Parses the `documents` claim. The length of the list is bounded by the token size limit.
 fn patterns(raw_claims: &RawClaims) -> Result<Option<Vec<Pattern>>, TokenValidationError> {
     let Some(list) = raw_claims.get("documents").filter(|list| !list.is_null()) else { return Ok(None) };
     let pattern = |entry: &Value| entry.as_str()?.parse().ok();
@@ -240,7 +242,7 @@ fn string_claim(
     }
 }
 
-/// Parses a timestamp. RFC 7519 allows fractions.
+/// Parses a timestamp. RFC 7519 allows fractional seconds.
 fn time_claim(
     raw_claims: &RawClaims,
     name: &str,

@@ -17,8 +17,8 @@ use crate::runtime::fetch::Failure;
 /// The link file, stored next to the secret.
 pub const FIRST_LINK_FILE: &str = "first-link";
 
-/// Writes the link to a file, and also prints it if stdout is a terminal. Any other stdout is assumed to be a
-/// log, which must never contain tokens.
+/// Writes the link to a file, and also prints it if stdout is a terminal. Redirected output is assumed to go
+/// to a log, and logs must never contain tokens.
 pub async fn announce(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted: bool) {
     let file = secret.with_file_name(FIRST_LINK_FILE);
     let written = async {

@@ -58,7 +58,7 @@ pub enum KeyLoadError {
         .0.display()
     )]
     Public(PathBuf),
-    /// The JWKS cannot be loaded. Holds the reason.
+    /// The JWKS cannot be loaded. Contains the reason.
     #[error("--jwks: {0}")]
     Jwks(String),
 }
@@ -69,9 +69,9 @@ impl Keys {
     ///
     /// # Errors
     ///
-    /// [`KeyLoadError::File`] if a file cannot be read or created, [`KeyLoadError::Short`] if the secret is
-    /// too short, [`KeyLoadError::Public`] if the public key is unusable, [`KeyLoadError::Jwks`] if the JWKS
-    /// has no usable key.
+    /// Returns [`KeyLoadError::File`] if a file cannot be read or created, [`KeyLoadError::Short`] if the
+    /// secret is too short, [`KeyLoadError::Public`] if the public key is unusable, or [`KeyLoadError::Jwks`]
+    /// if the JWKS has no usable key.
     pub async fn open(
         settings: &AuthSettings,
         made: impl FnOnce(&Path),
@@ -99,8 +99,8 @@ impl Keys {
     ///
     /// # Errors
     ///
-    /// [`KeyLoadError::File`] if the file cannot be read, [`KeyLoadError::Short`] if the secret has fewer
-    /// than [`TOKEN_SECRET_BYTES_MIN`] bytes.
+    /// Returns [`KeyLoadError::File`] if the file cannot be read, or [`KeyLoadError::Short`] if the secret
+    /// has fewer than [`TOKEN_SECRET_BYTES_MIN`] bytes.
     pub fn from_secret_file(path: &Path) -> Result<Keys, KeyLoadError> {
         let text = fs::read(path).map_err(|error| KeyLoadError::File { path: path.to_owned(), error })?;
         let secret = text.trim_ascii();
@@ -119,12 +119,12 @@ impl Keys {
         }
     }
 
-    /// Returns true if tokens can be signed here.
+    /// Returns true if this service can sign tokens.
     pub fn can_sign(&self) -> bool {
         self.secret.is_some()
     }
 
-    /// Signs a token. Returns `None` without a secret.
+    /// Signs a token. Returns `None` if no secret is configured.
     pub fn sign(&self, claims: &Claims) -> Option<String> {
         let secret = self.secret.as_ref()?;
         encode(&Header::new(Algorithm::HS256), &claims.raw_claims(), &secret.signs).ok()
@@ -134,9 +134,10 @@ impl Keys {
     ///
     /// # Errors
     ///
-    /// [`TokenValidationError::Malformed`] if it is too long or not a JWT,
-    /// [`TokenValidationError::Algorithm`] if there is no key for it, [`TokenValidationError::Signature`] if
-    /// the signature is wrong. Also fails on a wrong audience, or with any error from [`Claims::read`].
+    /// Returns [`TokenValidationError::Malformed`] if the token is too long or is not a JWT,
+    /// [`TokenValidationError::Algorithm`] if no key matches it, or [`TokenValidationError::Signature`] if
+    /// the signature is invalid. Also fails if the audience does not match or [`Claims::read`] returns an
+    /// error.
     pub fn check(&self, token: &str, now_s: u64) -> Result<Claims, TokenValidationError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenValidationError::Malformed);

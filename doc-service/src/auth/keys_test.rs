@@ -128,7 +128,7 @@ fn generates_private_secret_file_on_first_use() {
 }
 
 #[test]
-fn invalid_key_errors_name_the_file() {
+fn invalid_key_error_includes_the_file_name() {
     let folder = TestDir::new("bad-keys");
     let path = folder.path().join("key");
     std::fs::write(&path, "short\n").unwrap();

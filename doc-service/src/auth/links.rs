@@ -1,7 +1,8 @@
 //! Share links, stored in the cluster hash `doc:{ID}:links`, in the document's slot.
 //!
 //! A link is a token that is only valid while this hash contains its id. Revoking a link or deleting its
-//! document thus invalidates it everywhere. The hash holds no tokens, and none can be derived from it.
+//! document therefore invalidates the link everywhere. Tokens are not stored in the hash and cannot be
+//! derived from it.
 
 use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
@@ -18,7 +19,7 @@ pub struct ShareLink {
     /// The link id, which is its field in the hash.
     #[serde(default)]
     pub id: String,
-    /// The role it grants.
+    /// The role that the link grants.
     pub role: AccessRole,
     /// The display name, if the link is for a single user.
     pub name: Option<String>,
@@ -35,7 +36,8 @@ pub struct ShareLink {
 }
 
 impl ShareLink {
-    /// Ties a link to its creator's access. A member's session expires, but their access does not.
+    /// Ties a link to its creator's permissions. For a member, these outlive the session in which the link
+    /// was created.
     pub fn created_by(self, maker: &Claims) -> ShareLink {
         let end = maker.expires.filter(|_| maker.member().is_none());
         let expires = self.expires.into_iter().chain(end).min();
@@ -55,7 +57,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// Opens the link store in this client's cluster.
+    /// Opens the link store using the given cluster client.
     pub fn new(client: Client) -> Links {
         Links { client }
     }
@@ -64,7 +66,7 @@ impl Links {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn list(&self, document: &DocumentId, now_s: u64) -> Result<Vec<ShareLink>, ClientError> {
         let key = document.links_key();
         let fields =
@@ -81,21 +83,22 @@ impl Links {
         Ok(links)
     }
 
-    /// Looks up a link. Revoked links are not found.
+    /// Looks up a link. A revoked link is treated as nonexistent.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn find(&self, document: &DocumentId, id: &str) -> Result<Option<ShareLink>, ClientError> {
         let found = self.client.call(Command::new("HGET").key(document.links_key()).arg(id)).await?;
         Ok(found.as_bytes().and_then(|link| read(id, link)))
     }
 
-    /// Adds a link with a new id, or returns `None` if the document has too many. `link.id` is ignored.
+    /// Adds a link with a new id, or returns `None` if the document already has too many links. `link.id` is
+    /// ignored.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn add(
         &self,
         document: &DocumentId,
@@ -114,7 +117,7 @@ impl Links {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn set_role(
         &self,
         document: &DocumentId,
@@ -140,11 +143,11 @@ impl Links {
         }
     }
 
-    /// Removes a link. Returns false if there was none.
+    /// Removes a link. Returns false if the link did not exist.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    /// Returns [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn remove(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let remove = Command::new("HDEL").key(document.links_key()).arg(id).idempotent();
         Ok(self.client.call(remove).await?.as_int() == Some(1))

@@ -1,7 +1,8 @@
 //! Team members, stored in the cluster hash `docs:members` (`docs/decisions/members.md`).
 //!
-//! The field `ID` is a member, and `ID/PASS` is one of their sessions or invitations. A token references
-//! both, and is only valid while both exist. The hash holds no tokens or passwords.
+//! The `ID` field stores a member, and each `ID/PASS` field stores one of that member's sessions or
+//! invitations. A token references both fields and is only valid while both exist. The hash contains no
+//! tokens or passwords.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,7 @@ pub const MEMBERS_KEY: &str = "docs:members";
 /// Maximum attempts per update. An attempt fails on a concurrent change.
 const TRIES: usize = 16;
 
-/// The members of a cluster.
+/// The team members stored in a cluster.
 #[derive(Debug)]
 pub struct Members(Client);
 
@@ -61,7 +62,7 @@ pub enum MemberError {
     /// The member does not exist or was removed.
     #[error("member not found")]
     Unknown,
-    /// The change conflicts with the team's current state. Holds the reason.
+    /// The change conflicts with the team's current state. Contains the reason.
     #[error("{0}")]
     Conflict(String),
     /// The cluster request failed.
@@ -70,7 +71,7 @@ pub enum MemberError {
 }
 
 impl Members {
-    /// Opens the member store in this client's cluster.
+    /// Opens the member store using the given cluster client.
     pub fn new(client: Client) -> Members {
         Members(client)
     }
@@ -79,7 +80,7 @@ impl Members {
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Returns an error if the cluster request fails.
     pub async fn team(&self) -> Result<Team, ClientError> {
         Ok(Team::read(self.0.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
     }
@@ -88,7 +89,7 @@ impl Members {
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Returns an error if the cluster request fails.
     pub async fn find(
         &self,
         id: &str,
@@ -106,7 +107,7 @@ impl Members {
     ///
     /// # Errors
     ///
-    /// `change` or the cluster request fails.
+    /// Returns an error if `change` or the cluster request fails.
     pub async fn update<T>(
         &self,
         change: impl Fn(&mut Team) -> Result<T, MemberError>,
@@ -189,7 +190,7 @@ impl Team {
     ///
     /// # Errors
     ///
-    /// No active member has this id.
+    /// Fails if no active member has this id.
     pub fn account(&mut self, id: &str) -> Result<&mut Account, MemberError> {
         self.0
             .get_mut(id)
@@ -201,7 +202,7 @@ impl Team {
     ///
     /// # Errors
     ///
-    /// The team is full, or the email address is taken.
+    /// Fails if the team is full, or the email address is taken.
     pub fn add(
         &mut self,
         name: &str,
@@ -269,7 +270,7 @@ impl MemberCredential {
     }
 }
 
-/// Ids need not be secret, because tokens are signed.
+/// Generates an id. Ids do not need to be secret, because tokens are signed.
 fn new_id() -> String {
     format!("{:016x}", rng::random_u64())
 }

@@ -1,11 +1,11 @@
 //! Client permissions. All authorization decisions are made here.
 //!
-//! On loopback without keys, every local user has full access, and only cross-origin pages are blocked. With
-//! a key, every request needs a token.
+//! When the service listens on loopback with no keys configured, every local user has full access and only
+//! cross-origin pages are blocked. When a key is configured, every request needs a token.
 //!
 //! # Layout
 //!
-//! - [`authorizer`]: decides who can do what with which document.
+//! - [`authorizer`]: decides which actions a user can perform on a document.
 //! - [`claims`]: a token's permissions. [`scope`]: its document lists, prefixes and subdocuments.
 //! - [`keys`]: verifies and signs tokens; `signature` computes signatures. `public_key`: external issuers'
 //!   keys. [`jwks`]: the keys they publish.

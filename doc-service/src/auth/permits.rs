@@ -32,7 +32,8 @@ impl PermitPool {
         PermitPool { all: Arc::new(Semaphore::new(all)), per_person, shares: Arc::default() }
     }
 
-    /// Waits for a permit. Authorize the user first. `holder` is `None` if tokens are not required.
+    /// Waits for a permit. The caller must authorize the user first. `holder` is `None` if tokens are not
+    /// required.
     pub async fn acquire(&self, holder: Option<String>) -> PoolPermit {
         let own = match holder {
             Some(holder) => self.share(holder).acquire_owned().await.ok(),

@@ -41,7 +41,7 @@ impl Quotas {
     /// Acquires a connection permit. For a web client, `sheet` is the spreadsheet being displayed.
     ///
     /// # Errors
-    /// The user is over quota.
+    /// Fails if the user is over quota.
     pub fn acquire(
         self: &Arc<Quotas>,
         claims: &Claims,

@@ -2,9 +2,9 @@
 //!
 //! # Subdocuments
 //!
-//! Yjs leaves it to the application to open a subdocument, usually under its `guid`. Any writer can put any
-//! `guid` into a document, including another document's id. Content therefore never grants access. Only the
-//! name does: the subdocuments of `notes` are called `notes/subdocuments/GUID`.
+//! In Yjs, the application is responsible for opening subdocuments, usually by `guid`. Any writer can insert
+//! an arbitrary `guid` into a document, including another document's id. Access is therefore based only on
+//! names, never on content: the subdocuments of `notes` are named `notes/subdocuments/GUID`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -26,7 +26,7 @@ pub enum TokenScope {
     Document(DocumentId),
     /// The documents matching any of these patterns.
     Documents(Vec<Pattern>),
-    /// No document, only `/metrics`.
+    /// Only `/metrics`. Grants no access to documents.
     Metrics,
 }
 
@@ -87,7 +87,7 @@ pub(super) fn belongs_to(document: &DocumentId, own: &DocumentId) -> bool {
     document == own || parents(document).any(|parent| parent == own.as_str())
 }
 
-/// Returns a subdocument's top-level document, or else the document itself.
+/// Returns the top-level document of a subdocument, or the document itself if it has no parent.
 pub(super) fn outermost(document: &DocumentId) -> DocumentId {
     parents(document).find_map(|parent| parent.parse().ok()).unwrap_or_else(|| document.clone())
 }
@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pattern_covers_only_its_documents_and_their_subdocuments() {
+    fn scope_pattern_applies_only_to_matching_documents_and_subdocuments() {
         for (pattern, document, is_covered) in [
             ("notes", "notes", true),
             ("notes", "notes/subdocuments/7", true),

@@ -86,8 +86,8 @@ impl AuthSettings {
     ///
     /// # Errors
     ///
-    /// [`SettingsError`] if an allowed origin, a host or the JWKS URL is malformed, or if tokens are required
-    /// and there is neither a key nor a data directory.
+    /// Returns [`SettingsError`] if an allowed origin, a host or the JWKS URL is malformed, or if tokens are
+    /// required and there is neither a key nor a data directory.
     pub fn new(
         flags: AuthFlags,
         listen: SocketAddr,
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn only_loopback_allows_anonymous_access() {
+    fn anonymous_access_is_allowed_only_on_loopback() {
         for listen in ["127.0.0.1:80", "127.9.9.9:80", "[::1]:80", "[::ffff:127.0.0.1]:80"] {
             assert!(settings(listen, None).unwrap().allowed_origins.checks_host, "{listen}");
         }
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn secret_defaults_to_data_dir_when_tokens_are_required() {
+    fn secret_is_stored_in_data_dir_by_default_when_tokens_are_required() {
         let secret = |listen: &str, host: &[&str], public_key: Option<&str>| {
             let allow_host = host.iter().map(|host| (*host).to_owned()).collect();
             let flags =

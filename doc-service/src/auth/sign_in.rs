@@ -26,12 +26,12 @@ const PROVIDER_DEADLINE: Duration = Duration::from_secs(8);
 pub struct OidcSettings {
     /// The provider.
     pub provider: Provider,
-    /// Lowercase domains whose users need no invitation.
+    /// Lowercase email domains whose users can join without an invitation.
     pub domains: Vec<String>,
 }
 
 impl Auth {
-    /// Signs a credential's token. Returns `None` without a secret.
+    /// Signs a token for a credential. Returns `None` if no secret is configured.
     pub fn sign_credential(
         &self,
         (member, id, pass): &(TeamMember, String, MemberCredential),
@@ -46,7 +46,7 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// The invitation is invalid or already used, or the cluster request fails.
+    /// Returns an error if the invitation is invalid or already used, or the cluster request fails.
     pub async fn accept_invitation(
         &self,
         invitation: &str,
@@ -82,7 +82,7 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// The user was not invited or was removed, or the cluster request fails.
+    /// Returns an error if the user was not invited or was removed, or the cluster request fails.
     pub async fn sign_in_oidc(
         &self,
         person: &OidcUser,

@@ -72,7 +72,7 @@ pub struct EndpointFlags {
 #[derive(Debug, Clone, clap::Args)]
 #[expect(missing_docs, reason = "clap would use a doc comment as the program description")]
 pub struct StorageFlags {
-    /// Store all documents in this directory, and run a node for them
+    /// Store all documents in this directory, using a locally managed node
     #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR", conflicts_with = "cluster")]
     pub data: Option<String>,
     /// Nodes of a running cluster, instead of --data: `redis://[user:password@]host:port`, or
@@ -130,18 +130,19 @@ pub enum CliTask {
 /// An administration task for a service or machine.
 #[derive(Debug, Clone, Subcommand)]
 pub enum AdminTask {
-    /// Print an invitation for another machine to join. Keep it as secret as your documents
+    /// Print an invitation that lets another machine join. Keep it secret, since it grants access to your
+    /// documents
     Invite {
         /// This machine's data directory
         #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]
         data: PathBuf,
     },
-    /// Move this machine's documents to the others, and stop its service. Users can keep editing
+    /// Move this machine's documents to the other machines and stop its service. Users can keep editing
     Leave {
         /// This machine's data directory
         #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]
         data: PathBuf,
-        /// Instead, remove another machine that has permanently failed
+        /// Remove a machine that has permanently failed, instead of this machine
         #[arg(long, value_name = "NAME", value_parser = machine_name)]
         dead: Option<String>,
         /// Promote the failed machine's replicas even if no election is possible. Saved edits may be lost
@@ -174,13 +175,13 @@ mod tests {
     }
 
     #[test]
-    fn repeated_flags_accumulate_or_override() {
+    fn repeated_flags_append_to_or_override_earlier_values() {
         let flags = parse("--log a --log=b --cluster redis://a:1,redis://b:2 --cluster redis://c:3").unwrap();
         assert_eq!((flags.log.as_str(), flags.storage.cluster.len()), ("b", 3));
     }
 
     #[test]
-    fn errors_name_the_unrecognized_argument() {
+    fn error_includes_the_unrecognized_argument() {
         for (line, part) in [
             ("--lisen x", "'--listen'"),
             ("--data d --cluster redis://a:1", "cannot be used with"),

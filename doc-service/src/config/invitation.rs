@@ -46,8 +46,8 @@ impl Invitation {
         self.derive("mark").as_ref().iter().take(16).map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Generates the CA, which is the same on all machines, and this machine's certificate. They never
-    /// expire: anyone with the key could issue new ones anyway.
+    /// Generates this machine's certificate and the CA certificate, which is the same on all machines. The
+    /// certificates never expire, since anyone with the key could issue new ones anyway.
     pub(crate) fn certificates(&self, machine: &str) -> Result<Certificates, rcgen::Error> {
         let named = |names: Vec<String>, common_name: &str| {
             let mut params = CertificateParams::new(names)?;
@@ -83,7 +83,7 @@ pub(crate) fn is_key(text: &str) -> bool {
 ///
 /// # Errors
 ///
-/// The name is neither a host name nor an IPv4 address.
+/// Fails if the name is neither a host name nor an IPv4 address.
 pub fn machine_name(text: &str) -> Result<String, &'static str> {
     let is_name = text.bytes().all(|it| it.is_ascii_alphanumeric() || b"-.".contains(&it));
     if is_name && (1..=253).contains(&text.len()) && !text.starts_with('-') && text != "0.0.0.0" {

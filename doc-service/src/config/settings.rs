@@ -78,7 +78,7 @@ impl ServerSettings {
     ///
     /// # Errors
     ///
-    /// A value is malformed or out of range, or two values conflict.
+    /// Fails if a value is malformed or out of range, or two values conflict.
     pub fn new(flags: ServerFlags) -> Result<ServerSettings, SettingsError> {
         let (listen, tls) = flags.endpoint.parse()?;
         let cluster = flags.storage.client()?;
@@ -117,7 +117,7 @@ impl EndpointFlags {
     ///
     /// # Errors
     ///
-    /// The address is malformed, or a certificate is given without a key or vice versa.
+    /// Fails if the address is malformed, or a certificate is given without a key or vice versa.
     pub fn parse(self) -> Result<(SocketAddr, Option<CertificateFiles>), SettingsError> {
         let bad = |name, value, why: &str| Err(SettingsError { name, value, why: why.to_owned() });
         let Ok(listen) = self.listen.parse() else {
@@ -139,7 +139,7 @@ impl StorageFlags {
     ///
     /// # Errors
     ///
-    /// An address is malformed, or two addresses conflict.
+    /// Fails if an address is malformed, or two addresses conflict.
     pub fn client(&self) -> Result<ClientConfig, SettingsError> {
         let is_default = self.data.is_none() && self.cluster.is_empty();
         let mut client = if is_default { cluster(&[CLUSTER.to_owned()])? } else { cluster(&self.cluster)? };
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn mixed_tls_urls_never_expose_password() {
+    fn cluster_urls_with_conflicting_tls_settings_are_rejected() {
         let urls = ["redis://:secret@a:1", "rediss://b:2"];
         for [first, second] in [urls, [urls[1], urls[0]]] {
             let refused = settings(&format!("--cluster {first} --cluster {second}")).unwrap_err().to_string();

@@ -12,11 +12,12 @@ use crate::config::{MACHINE_FOLDER, OBJECTS_FOLDER, SECRET_FILE};
 /// Temporary file used to probe for disk space.
 const PROBE: &str = "room.probe";
 
-/// Size of the probe file, in bytes. With less free space than this, the node would fail again immediately.
+/// Size of the probe file, in bytes. With less free space than this, a restarted node would immediately fail
+/// again.
 const PROBE_BYTES: usize = 1024 * 1024;
 
-/// Creates the directory if needed, and restricts our files in it to the owner. A directory with other files,
-/// such as a home directory, is left as is.
+/// Creates the directory if needed and makes the service's files accessible only to the owner. A directory
+/// that contains unrelated files, such as a home directory, is left unchanged.
 pub(super) fn prepare(data: &Path) -> io::Result<()> {
     fs::create_private_dir(&data.join(FOLDER))?;
     let (ours, mut is_ours) =
@@ -35,7 +36,8 @@ pub(super) fn prepare(data: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// A container volume may be owned by another user. That should not prevent startup.
+/// Restricts access to the owner. Failure does not prevent startup, because a container volume may be owned
+/// by another user.
 fn make_private(path: &Path) {
     if let Err(error) = fs::make_private(path) {
         tracing::warn!(%error, "{} is readable by other users on this machine", path.display());

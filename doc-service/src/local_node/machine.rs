@@ -1,5 +1,6 @@
-//! A data directory in a multi-machine cluster (`--machine`, `--join`). `DIR/machine` records its name,
-//! object store and invitation, so later starts need no flags. The other files there are derived from these.
+//! Configures a data directory for a multi-machine cluster (`--machine`, `--join`). The machine name, object
+//! store and invitation are saved in `DIR/machine`, so the flags are only needed on first start. The other
+//! files in that directory are derived from these values.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -45,7 +46,7 @@ impl LocalMachine {
     ///
     /// # Errors
     ///
-    /// The machine's configuration files cannot be read.
+    /// Fails if the machine's configuration files cannot be read.
     pub fn load(data: &Path) -> Result<Option<LocalMachine>, LocalNodeError> {
         let folder = data.join(MACHINE_FOLDER);
         let Some(invitation) = read(&folder.join("invitation"))? else { return Ok(None) };
@@ -129,7 +130,8 @@ impl LocalMachine {
         Ok(machine)
     }
 
-    /// Rejects a name used by a live machine. Cloned VMs share a host name.
+    /// Rejects a name that a running machine already uses. This can happen because cloned VMs have the same
+    /// host name.
     async fn check_name(&self) -> Result<(), LocalNodeError> {
         let cluster = ClientConfig { seeds: self.invitation.seeds.clone(), ..self.client() };
         let nodes = cluster_status::nodes(&cluster).await.unwrap_or_default();
@@ -149,7 +151,7 @@ impl LocalMachine {
     ///
     /// # Errors
     ///
-    /// The object store does not contain the cluster's marker file.
+    /// Fails if the object store does not contain the cluster's marker file.
     pub async fn check_store(&self, store: &Store) -> Result<(), LocalNodeError> {
         let mark = self.invitation.fingerprint();
         if store.list(MARKS).await.is_ok_and(|marks| !marks.contains(&mark)) {
@@ -162,7 +164,8 @@ impl LocalMachine {
         Ok(())
     }
 
-    /// The first machine writes a marker to the object store, and all others must find it.
+    /// Looks for the cluster's marker file in the object store. The first machine writes the marker, and
+    /// every other machine must be able to read it.
     async fn find_store(&self, store: &Store, is_first: bool) -> Result<(), LocalNodeError> {
         let mark = self.invitation.fingerprint();
         let put = async || store.put(&format!("{MARKS}/{mark}"), Bytes::new()).await;
@@ -254,7 +257,7 @@ impl LocalMachine {
     ///
     /// # Errors
     ///
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn mark_as_left(&self) -> Result<(), LocalNodeError> {
         replace(&self.data.join(FOLDER).join(LEFT_FILE), "")
     }
@@ -273,7 +276,8 @@ fn read(path: &Path) -> Result<Option<String>, LocalNodeError> {
     }
 }
 
-/// Atomically replaces a file. Skips it if unchanged, so the machine can start on a full disk.
+/// Atomically replaces a file. The write is skipped if the content is unchanged, so the service can start
+/// even when the disk is full.
 fn replace(path: &Path, text: &str) -> Result<(), LocalNodeError> {
     if read(path)?.is_some_and(|old| old == text.trim()) {
         return Ok(());

@@ -1,9 +1,9 @@
-//! The node that the service runs alongside itself (`--data DIR`), so one command is enough to host
-//! documents.
+//! The cluster node that the service starts and manages (`--data DIR`), so that documents can be hosted with
+//! a single command.
 //!
-//! It is a single-node cluster, created by `rustidocs-node local`. Its files are in `DIR/cluster/PORT`, and
-//! Redis clients connect on that local port. With `--machine` or `--join`, `rustidocs-node machine` runs two
-//! nodes, clustered with those of other machines.
+//! The node forms a single-node cluster, created by `rustidocs-node local`. Its files are in
+//! `DIR/cluster/PORT`, and Redis clients connect on that local port. With `--machine` or `--join`,
+//! `rustidocs-node machine` runs two nodes, which form a cluster with the nodes on other machines.
 //!
 //! # Layout
 //!
@@ -78,8 +78,8 @@ impl LocalNode {
     ///
     /// # Errors
     ///
-    /// [`LocalNodeError`] if the directory cannot be prepared, holds several nodes or cannot join, no port is
-    /// available, or the node's thread cannot start.
+    /// Returns [`LocalNodeError`] if the directory cannot be prepared, contains several nodes or cannot be
+    /// used to join the cluster. Also fails if no port is available or the node's thread cannot be started.
     pub async fn start(
         data: &Path,
         flags: &MachineSettings,
@@ -118,7 +118,7 @@ impl LocalNode {
     ///
     /// # Errors
     ///
-    /// The node's settings cannot be read.
+    /// Fails if the node's settings cannot be read.
     pub async fn find_running(data: &Path) -> Result<Option<ClientConfig>, LocalNodeError> {
         let machine = LocalMachine::load(data)?;
         let count = if machine.is_some() { MACHINE_NODES } else { 1 };
@@ -134,7 +134,7 @@ impl LocalNode {
         self.access.clone()
     }
 
-    /// The machine, in a multi-machine setup.
+    /// Returns this machine's configuration if it is part of a multi-machine cluster.
     pub fn machine(&self) -> Option<&LocalMachine> {
         self.machine.as_ref()
     }
@@ -159,7 +159,7 @@ impl LocalNode {
     ///
     /// # Errors
     ///
-    /// [`LocalNodeError::Ended`] if it has exited, with the cause.
+    /// Returns [`LocalNodeError::Ended`] with the cause if the process has exited.
     pub fn check_start(&self) -> Result<(), LocalNodeError> {
         self.supervisor.first_exit().map_or(Ok(()), |how| Err(LocalNodeError::Ended(how)))
     }

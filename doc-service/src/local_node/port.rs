@@ -23,7 +23,7 @@ const FREE_DEADLINE: Duration = Duration::from_secs(20);
 /// Port polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// Returns the first port for the `count` nodes in this directory, once their ports are free.
+/// Waits until the ports for the `count` nodes in this directory are free, then returns the first port.
 pub(super) async fn choose(folder: &Path, count: u16) -> Result<u16, LocalNodeError> {
     if let Some(first) = previous_port(folder, count)? {
         let deadline = Instant::now() + FREE_DEADLINE;
@@ -43,7 +43,7 @@ pub(super) async fn choose(folder: &Path, count: u16) -> Result<u16, LocalNodeEr
     Err(LocalNodeError::NoPort(*PORTS.start(), *PORTS.end()))
 }
 
-/// Returns the port of the first of the `count` nodes in this directory, if it is running.
+/// Returns the first node's port if that node is running. `count` is the number of nodes in the directory.
 pub(super) async fn in_use(folder: &Path, count: u16) -> Option<u16> {
     find_busy_port(previous_port(folder, count).ok()??, 1).await
 }
@@ -72,7 +72,7 @@ fn ports(folder: &Path) -> Result<Vec<u16>, LocalNodeError> {
     Ok(entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect())
 }
 
-/// Returns a client or bus port of these nodes that another process is using.
+/// Returns one of these nodes' client or bus ports if it is already in use by another process.
 async fn find_busy_port(first: u16, count: u16) -> Option<u16> {
     for node in first..first.saturating_add(count) {
         for port in [node, node.saturating_add(BUS_OFFSET)] {

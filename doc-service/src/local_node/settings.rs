@@ -12,7 +12,7 @@ use shared::resp::inline;
 
 pub(super) const FILE: &str = "node.conf";
 
-/// Random bytes in a password.
+/// Number of random bytes in a generated password.
 const PASSWORD_BYTES: usize = 24;
 
 /// The node's configuration file.

@@ -13,13 +13,14 @@ use rustidocs_runtime::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::sync::oneshot;
 
-/// The node binary, located next to this one.
+/// The node binary, located in the same directory as the current executable.
 const PROGRAM: &str = "rustidocs-node";
 
 /// Process polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// Restart backoff. Doubles each time, until the process has run for [`STEADY_AFTER`].
+/// The delay before a restart. It doubles after each restart and is reset once the process has run for
+/// [`STEADY_AFTER`].
 const AGAIN_AFTER: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
 const STEADY_AFTER: Duration = Duration::from_secs(30);
 
@@ -51,7 +52,7 @@ impl Supervisor {
         Ok(Supervisor { orders: Some(orders), thread: Some(thread), first_end })
     }
 
-    /// Stops the process and waits for it to exit. A new one starts immediately.
+    /// Stops the process and waits for it to exit. A new process is started immediately.
     pub(super) async fn restart(&self) {
         let (restart, ended) = oneshot::channel();
         if self.orders.as_ref().is_some_and(|orders| orders.try_send(restart).is_ok()) {
@@ -59,7 +60,7 @@ impl Supervisor {
         }
     }
 
-    /// Describes why the process first exited, if it has.
+    /// Returns the reason for the process's first exit, or `None` if it has never exited.
     pub(super) fn first_exit(&self) -> Option<String> {
         self.first_end.get().cloned()
     }

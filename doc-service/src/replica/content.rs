@@ -1,4 +1,4 @@
-//! A replica's document. Nothing here does I/O.
+//! The document stored in a replica. This module performs no I/O.
 
 use std::sync::Arc;
 

@@ -1,10 +1,11 @@
-//! One live copy of each document that the web app, the API or a save is using
+//! Maintains one live copy of each document that is in use by the web app, the API or a save operation
 //! (`docs/decisions/one-replica.md`).
 //!
 //! # Layout
 //!
 //! - [`registry`]: finds or starts the replica of a document. `task`: the task that owns it.
-//! - `content`: its document. `room_connection`: its link to the room. `presence`: who has it open.
+//! - `content`: the replica's document. `room_connection`: its connection to the room. `presence`: the users
+//!   who have the document open.
 //! - [`view`]: spreadsheet views for web clients. [`calls`]: API reads and writes. [`events`]: change events.
 
 pub mod calls;
@@ -37,7 +38,7 @@ pub struct Replicas {
 }
 
 impl Replicas {
-    /// Creates the entry point. From now on, saves take formula values from replicas.
+    /// Creates the entry point. After this call, save operations read formula values from the replicas.
     pub fn new(service: Arc<Service>) -> Replicas {
         Replicas {
             registry: Registry::new(service),
@@ -51,12 +52,13 @@ impl Replicas {
         &self.registry.service
     }
 
-    /// Executes an API call. The caller has checked permissions. A write that has started continues even if
-    /// the future is dropped.
+    /// Executes an API call. The caller must have checked permissions. Once a write has started, it continues
+    /// even if the future is dropped.
     ///
     /// # Errors
     ///
-    /// A [`Problem`] describing the failure. Nothing was changed, unless the error code is `unconfirmed`.
+    /// Returns a [`Problem`] describing the failure. The document is unchanged unless the error code is
+    /// `unconfirmed`.
     pub async fn call(&self, id: &DocumentId, call: ApiCall) -> Result<CallResponse, Problem> {
         let answer = self.calls.push(&self.registry, id, call)?;
         answer.await.map_err(|_| Problem::unconfirmed("the request was interrupted"))?

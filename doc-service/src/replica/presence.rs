@@ -1,6 +1,7 @@
 //! A spreadsheet's collaborators: web clients on this service, plus desktop and other remote clients.
 //!
-//! Each web client has its own awareness state, so the desktop app shows web users like any other.
+//! Each web client has its own awareness state, so the desktop app displays web users the same way as other
+//! collaborators.
 
 use std::collections::BTreeMap;
 

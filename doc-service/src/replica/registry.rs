@@ -72,7 +72,7 @@ impl Registry {
     ///
     /// # Errors
     ///
-    /// The document does not exist, is not a spreadsheet, or cannot be opened right now.
+    /// Fails if the document does not exist, is not a spreadsheet, or cannot be opened right now.
     pub async fn view(
         self: &Arc<Self>,
         id: &DocumentId,
@@ -102,7 +102,7 @@ impl Registry {
     ///
     /// # Errors
     ///
-    /// The document does not exist, cannot be loaded right now, or has too many subscribers.
+    /// Fails if the document does not exist, cannot be loaded right now, or has too many subscribers.
     pub async fn follow(
         self: &Arc<Self>,
         id: &DocumentId,
@@ -207,7 +207,7 @@ impl ReplicaHandle {
 
 impl Viewer {
     /// Submits a web client's request and waits until it is handled. Returns the processing time. If the
-    /// replica has closed, the outbox has the reason.
+    /// replica has closed, the reason is reported through the outbox.
     pub async fn submit(&self, request: SequencedRequest) -> Duration {
         let (reply, took) = oneshot::channel();
         self.send(BrowserInput::Request(self.id, Box::new(request), reply)).await;

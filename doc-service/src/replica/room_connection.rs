@@ -34,12 +34,12 @@ const REJOIN_PAUSE: Duration = Duration::from_secs(1);
 /// A message to the room.
 #[derive(Debug)]
 pub(super) enum Outgoing {
-    /// An edit and its author. Counted by the room.
+    /// An edit and its author. Included in the room's edit count.
     Edit(Bytes, Author),
     /// A sync reply with the edits that the room is missing. It has no author, since the edits may come from
     /// several users.
     Answer(Bytes),
-    /// A query. Later messages wait for its reply.
+    /// A query. Subsequent messages are queued until the reply arrives.
     Question(RoomQuery),
     /// Any other request.
     Request(RoomRequest),
@@ -137,7 +137,8 @@ impl ReplicaMemory {
         self.reservation.resize(self.weight());
     }
 
-    /// Returns whether the estimate may be far too high, because edits often replace content.
+    /// Returns true if the memory estimate may be far too high. This can happen because edits often replace
+    /// existing content.
     pub(super) fn is_outdated(&self) -> bool {
         self.added > self.measured / 4
     }

@@ -111,8 +111,8 @@ struct Actor {
     content: ReplicaContent,
     memory: ReplicaMemory,
     membership: Membership,
-    /// False after a disconnect from the room, until the room has sent the missed edits and saved the offline
-    /// ones.
+    /// False from the time the room connection is lost until the room has sent all missed edits and saved all
+    /// edits made while disconnected.
     is_current: bool,
     /// Messages waiting for space in the room's queue.
     outgoing: VecDeque<Outgoing>,
@@ -145,7 +145,8 @@ enum Wake {
     Lost(CloseReason),
     FeedFailed(CloseReason),
     Computed,
-    /// Inbox messages, plus any earlier room events, so that reads see those edits.
+    /// Inbox messages, along with any room events that arrived earlier, so that reads reflect the edits in
+    /// those events.
     Messages(Vec<ReplicaActorMessage>, Result<Vec<RoomEvent>, CloseReason>),
     Tick,
     /// A web client, the event feed or the room connection can accept more data.
@@ -368,8 +369,8 @@ impl Actor {
         self.apply_by_author(&edits)
     }
 
-    /// Applies updates with their encoded authors. Followers see each run of updates by one author as a
-    /// separate change.
+    /// Applies updates along with their encoded authors. Subscribers receive consecutive updates from the
+    /// same author as a single change.
     fn apply_by_author(&mut self, mut edits: &[(Bytes, Bytes)]) -> Result<(), CloseReason> {
         let started = Instant::now();
         while let Some((_, author)) = edits.first() {
@@ -411,7 +412,8 @@ impl Actor {
         }
     }
 
-    /// Handles a disconnect from the room. Only web clients have state worth keeping: edits and undo stacks.
+    /// Handles a disconnect from the room. The only state that needs to be preserved is the web clients'
+    /// edits and undo stacks.
     fn rejoin(&mut self, reason: CloseReason) -> Result<(), CloseReason> {
         match reason {
             _ if !self.is_needed_by_browsers() => return Err(reason),

@@ -42,7 +42,8 @@ const PACE_MAX: Duration = Duration::from_millis(500);
 /// edit count, so documents with many clients batch a few milliseconds of edits.
 const RELAY_PAUSE_PER_CLIENT: Duration = Duration::from_micros(50);
 
-/// Shorter delays are skipped: timers have millisecond resolution and would slow down small documents.
+/// Minimum relay delay. Shorter delays are skipped, because timers have millisecond resolution and would slow
+/// down small documents.
 const RELAY_PAUSE_MIN: Duration = Duration::from_millis(1);
 
 /// Maximum delay after relaying edits. It is short enough that users do not notice any lag in their
@@ -329,7 +330,7 @@ impl Actor {
         self.room.leave(participant, now, out);
     }
 
-    /// Returns the next deadline. Without one, the room sleeps until a message arrives.
+    /// Returns the next deadline. If there is no deadline, the room sleeps until a message arrives.
     fn next_tick(&self) -> Option<Instant> {
         let now = Instant::now();
         let is_waiting =
@@ -428,7 +429,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn relay_is_delayed_only_with_many_clients() {
+    fn relay_is_delayed_only_when_many_clients_are_connected() {
         let pauses = [2, 19, 200, 2_000].map(|clients| relay_pause(clients).as_millis());
         assert_eq!(pauses, [0, 0, 10, 15]);
     }

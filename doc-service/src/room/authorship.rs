@@ -31,7 +31,7 @@ impl Authorship {
         Authorship { is_named: author.name.is_some(), encoded: author.encode().into(), author }
     }
 
-    /// The author as JSON, or empty.
+    /// Returns the author encoded as JSON. The result is empty if there is no author.
     pub fn encoded(&self) -> Bytes {
         self.encoded.clone()
     }
@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn token_name_overrides_client_provided_name() {
+    fn name_in_token_overrides_name_sent_by_client() {
         let state = r#"{"user":{"id":"boss","name":"Boss"}}"#;
         for (name, wanted) in [(None, "Boss"), (Some("Ben".to_owned()), "Ben")] {
             let mut authorship = Authorship::new(Author { name, ..Author::default() });

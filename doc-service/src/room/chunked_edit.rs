@@ -1,5 +1,5 @@
-//! Splits a client's large edit into small ones. Each is merged, logged and relayed separately, so other
-//! clients do not wait for all of them.
+//! Splits a client's large edit into chunks. Each chunk is merged, logged and relayed separately, so other
+//! clients do not have to wait for the whole edit.
 
 use std::iter::Peekable;
 
@@ -25,7 +25,7 @@ impl ChunkedEdit {
     ///
     /// # Errors
     ///
-    /// The update is invalid. None of it has reached the room.
+    /// Fails if the update is invalid, in which case no part of it is sent to the room.
     pub fn split(update: Bytes, is_answer: bool) -> Result<ChunkedEdit, CloseReason> {
         let weight_left = weight(&update, is_answer);
         let pieces =

@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn only_new_content_counts_as_edit() {
+    fn only_updates_with_new_content_count_as_edits() {
         let doc = Doc::with_client_id(1);
         {
             let mut transaction = doc.transact_mut();

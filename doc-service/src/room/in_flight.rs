@@ -82,8 +82,8 @@ impl InFlightEdits {
         self.unseen.clear();
     }
 
-    /// Takes the updates that were not echoed in time, in publication order. They were lost on the channel,
-    /// but are in the log.
+    /// Removes and returns the updates that were not echoed in time, in publication order. The channel
+    /// dropped these updates, but they are still in the log.
     pub fn take_lost(&mut self, now: Instant) -> Vec<Bytes> {
         let is_lost = |_: &Bytes, at: &mut Instant| now.saturating_duration_since(*at) >= LOST_AFTER;
         let mut lost: Vec<_> = self.unseen.extract_if(is_lost).collect();
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn echoes_are_recognized_once_in_any_order() {
+    fn each_echo_matches_its_edit_once_regardless_of_order() {
         let (mut edits, now) = (InFlightEdits::default(), Instant::now());
         edits.publish("a".into(), now);
         edits.publish("b".into(), now);
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn barrier_covers_earlier_publications() {
+    fn barrier_applies_to_previously_published_edits() {
         let (mut edits, now) = (InFlightEdits::default(), Instant::now());
         edits.publish("a".into(), now);
         edits.await_saved(ParticipantId(1), StateVector::new(), 1, now);

@@ -1,4 +1,5 @@
-//! An open document's lifecycle: open, serve, close. Clients are sent the close reason.
+//! The lifecycle of a room: opening, serving and closing its document. When the room closes, its clients are
+//! sent the reason.
 
 use std::sync::Arc;
 

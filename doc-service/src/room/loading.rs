@@ -1,4 +1,5 @@
-//! Reads from the cluster: the whole document on open or after corruption, or the log after missed messages.
+//! Loads data from the cluster. The whole document is read when it is opened or found to be corrupt, and the
+//! log is read when messages have been missed.
 //!
 //! A document with an empty log is loaded lazily. Clients that only open the document are served the stored
 //! state directly.
@@ -54,7 +55,7 @@ impl Actor {
         Ok(Actor::new(context, options, document_client, subscription, room, saving, position))
     }
 
-    /// Loads the document, if the room has only its stored bytes.
+    /// Decodes the document from its stored bytes if it has not been loaded yet.
     pub(super) async fn load(&mut self) -> Result<(), RoomExit> {
         let Some(update) = self.room.stored_update() else { return Ok(()) };
         let state = Some(StoredState { covers: self.saving.covers, update });
@@ -87,8 +88,9 @@ impl Actor {
     /// Rebuilds the document from the state and the log, either to discard an update that corrupted it or to
     /// recover updates that were dropped in an overflow.
     ///
-    /// If the in-memory document is intact, it is merged first so that its content is preserved. The clients
-    /// have that same content, and when two different edits share an id, the one merged first wins.
+    /// If the in-memory document is intact, it is merged first so that its content is preserved. This keeps
+    /// the room consistent with its clients, because when two different edits share an id, the edit that is
+    /// merged first wins.
     pub(super) async fn reload(&mut self) -> Result<Effects, RoomExit> {
         self.context.metrics.rebuilt_total.inc();
         let mut content =

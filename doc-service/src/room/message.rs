@@ -18,21 +18,21 @@ pub enum RoomMessage {
         outbox: Outbox,
         /// True if the client requested save confirmations.
         wants_saved: bool,
-        /// The client's id in the room, or why it cannot join.
+        /// Receives the client's id in the room, or the reason the client cannot join.
         reply: oneshot::Sender<Result<ParticipantId, CloseReason>>,
     },
     /// A client has left. If it was the last client, the room keeps its permit.
     Leave(ParticipantId, Option<QuotaPermit>),
     /// A client request.
     Request(ParticipantId, RoomRequest),
-    /// A client query. The reply is its processing time.
+    /// A client query. The room replies with the time it took to process the query.
     Ask(ParticipantId, RoomQuery, oneshot::Sender<Duration>),
     /// Read the current document.
     Read(oneshot::Sender<EncodedDocument>),
     /// Keep the document open for a user who is not connected by WebSocket. The reply is the document's
     /// number of WebSocket clients.
     Hold(oneshot::Sender<usize>),
-    /// Requests the document's revision, which is `None` if it is corrupt.
+    /// Requests the document's revision. The reply is `None` if the document is corrupt.
     Revision(oneshot::Sender<Option<u64>>),
     /// Reply once all earlier messages are handled and the client outboxes are mostly drained. The sender of
     /// a large edit waits for this after each chunk.
@@ -41,14 +41,14 @@ pub enum RoomMessage {
     SnapshotDiffers,
     /// The document was deleted: close it without saving.
     Deleted,
-    /// Close the room, because the document was created with options that differ from those the room uses.
+    /// Close the room, because its options do not match the options that the document was created with.
     Reload,
     /// The service is stopping: save, close, and reply.
     Stop(oneshot::Sender<()>),
 }
 
 impl RoomMessage {
-    /// Returns true if handling the message needs more than the document's stored bytes.
+    /// Returns true if the document must be decoded from its stored bytes to handle this message.
     pub(super) fn needs_document(&self) -> bool {
         match self {
             RoomMessage::Request(_, request) => {

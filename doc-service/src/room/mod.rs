@@ -1,10 +1,11 @@
-//! One open document: its clients, its merged state, and its traffic with the cluster.
+//! A room manages one open document, including its clients, its merged state and its communication with the
+//! cluster.
 //!
 //! # Layout
 //!
 //! - [`state`]: a room's state machine, which turns events into actions. It has no socket or task.
-//! - [`participants`]: its clients. [`presence`]: their awareness states, and who can send them. `echo`:
-//!   replies from read-only clients. [`in_flight`]: published edits not yet seen or saved.
+//! - [`participants`]: the room's clients. [`presence`]: awareness states and their owners. `echo`: replies
+//!   from read-only clients. [`in_flight`]: published edits that are not yet seen or saved.
 //! - [`registry`]: all open rooms. [`save`]: writes snapshots and loads documents.
 //! - [`chunked_edit`]: splits a large edit into small ones.
 //! - [`authorship`]: the author of a client's edits.
@@ -12,8 +13,8 @@
 //!   room.
 //! - [`lifecycle`]: opens and closes a document. [`actor`]: the task that drives the state machine.
 //! - [`loading`]: reads from the cluster. [`publications`]: writes to it.
-//! - [`save_coordinator`]: starts saves and handles their results. [`size`]: document size and its limit.
-//!   [`unlogged`]: edits that the log may lack.
+//! - [`save_coordinator`]: starts saves and handles their results. [`size`]: tracks and limits the document
+//!   size. [`unlogged`]: edits that may be missing from the log.
 //!
 //! # When the cluster cannot be reached
 //!
@@ -22,8 +23,9 @@
 //! within their limits.
 //!
 //! After the deadline, the room closes with code 1013. Clients keep their edits locally and reconnect later.
-//! The first sync with the new room delivers every edit missing from the log. The same happens if the channel
-//! is lost for too long. A client thus never keeps typing into a room whose edits no one else will see.
+//! The first sync with the new room delivers every edit that is missing from the log. The same happens if the
+//! channel is disconnected for too long. This ensures that clients never keep sending edits to a room that
+//! cannot deliver them.
 
 mod actor;
 pub mod authorship;
@@ -81,7 +83,7 @@ pub struct Context {
     pub holder: String,
     /// Delay between a change and its snapshot.
     pub save_every: Duration,
-    /// The shared tick on which saves start.
+    /// The origin of the shared timer that schedules saves.
     pub beat: TickOrigin,
     /// How long a document stays open without clients or edits.
     pub idle_after: Duration,

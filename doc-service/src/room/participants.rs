@@ -55,7 +55,7 @@ struct LivenessCheck {
     claim: Claim,
 }
 
-/// An awareness update that a connection sent for another connection's client.
+/// An awareness update for a client id that is owned by a different connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
     /// The connection that sent the update.
@@ -196,8 +196,8 @@ impl Participants {
         self.members.is_empty()
     }
 
-    /// Queues messages for all clients. A client with a full outbox closes its own connection and leaves.
-    /// Edit authors are only sent to clients that requested them.
+    /// Queues messages for all clients. A client whose outbox is full is disconnected and leaves the room.
+    /// Author information is only sent to clients that requested it.
     pub fn send_all(&self, messages: &[Bytes]) {
         if messages.is_empty() {
             return;

@@ -2,19 +2,20 @@
 //!
 //! # Ownership of client ids
 //!
-//! Awareness updates have no author. Anyone who sends a higher clock for a client id replaces its state, and
-//! the maximum clock would silence it permanently. A client id therefore belongs to the first connection that
-//! announces it, for that connection's lifetime. Other connections' updates for the id are silently dropped,
-//! because a well-behaved y-websocket client echoes every state it receives. An id from the channel belongs
-//! to the service or client that announced it there. A departed client's id is unowned.
+//! Awareness updates do not identify their sender. Anyone can replace a client's state by sending a higher
+//! clock value for its id, and sending the maximum value would block that client's updates permanently. A
+//! client id is therefore owned by the first connection that announces it, until that connection closes.
+//! Updates for the id from other connections are dropped silently, because even a well-behaved y-websocket
+//! client echoes every state it receives. An id received from the channel is owned by the service or client
+//! that announced it there. When a client leaves, its id is released.
 //!
 //! # Clients that reconnect
 //!
-//! A reconnecting Yjs client sends its state with its old clock, and a new client sends clock 0. Peers ignore
-//! both as stale, so the client would be invisible until it renews its state after 15 s. The room therefore
-//! echoes the client's state with the next clock. Per y-protocols, the client adopts that clock and resends
-//! its state. If it has already sent a newer state, that has the same clock, and it ignores the room's reply
-//! as stale.
+//! A reconnecting Yjs client sends its state with its old clock value, and a new client sends clock 0. Peers
+//! ignore both as stale, so the client would be invisible until it renews its state after 15 s. To avoid
+//! this, the room echoes the client's state with the next clock value. As specified by y-protocols, the
+//! client adopts that value and resends its state. If the client has already sent a newer state, its clock
+//! has already reached that value, so it ignores the room's reply as stale.
 //!
 //! After a network change, a client reconnects while its old connection still appears to be alive. The first
 //! update on the new connection then contains the state of a single client whose id is owned by another
@@ -47,8 +48,8 @@ pub struct RoomPresence {
     /// The connection that owns each Yjs client id.
     owners: BTreeMap<ClientId, Owner>,
     /// For each connection, the first client id that it announced in a single-client update. For a
-    /// well-behaved connection with an awareness state, this is its own id. `None` once the connection has
-    /// triggered the one liveness check that it is allowed.
+    /// well-behaved connection with an awareness state, this is its own id. Set to `None` after the
+    /// connection triggers a liveness check, since each connection can only trigger one.
     first_named: BTreeMap<ParticipantId, Option<ClientId>>,
     /// Internal participants that announce multiple users.
     speak_for_many: BTreeSet<ParticipantId>,
@@ -68,7 +69,7 @@ pub struct AwarenessOutcome {
     pub publish: Option<Bytes>,
     /// An awareness update for the connection itself.
     pub answer: Option<Bytes>,
-    /// The connection that this one may have replaced. The room checks if it is alive.
+    /// The older connection that the sender may have replaced. The room checks whether it is still alive.
     pub check_alive: Option<ParticipantId>,
 }
 
@@ -82,7 +83,8 @@ enum Decision {
     Gone(u64),
     /// Another connection owns the client id.
     CheckOwner(ParticipantId),
-    /// Another service or cluster client owns the client id. Holds the highest clock sent for it.
+    /// Another service or cluster client owns the client id. Contains the highest clock value sent for that
+    /// id.
     CheckElsewhere(u64),
     Dropped,
 }
@@ -146,7 +148,7 @@ impl RoomPresence {
     ///
     /// # Errors
     ///
-    /// [`AwarenessError`] if the update is malformed or names too many clients.
+    /// Returns [`AwarenessError`] if the update is malformed or names too many clients.
     pub fn apply_remote(&mut self, update: &[u8], now_ms: u64) -> Result<Vec<ClientId>, AwarenessError> {
         let mut reports = awareness::decode(update)?;
         let all = reports.len();
@@ -160,7 +162,8 @@ impl RoomPresence {
         Ok(clients)
     }
 
-    /// Removes the Yjs clients of a connection that has left. Returns the awareness update that announces it.
+    /// Removes the Yjs clients that belong to a closed connection. Returns the awareness update that
+    /// announces their removal.
     pub fn leave(&mut self, id: ParticipantId, now_ms: u64) -> Option<Bytes> {
         self.first_named.remove(&id);
         self.speak_for_many.remove(&id);
@@ -181,7 +184,7 @@ impl RoomPresence {
         self.awareness.expire(None, now_ms);
     }
 
-    /// Returns true if there is no client with a state.
+    /// Returns true if no client has an awareness state.
     pub fn is_empty(&self) -> bool {
         self.awareness.states().next().is_none()
     }

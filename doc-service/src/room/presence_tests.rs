@@ -127,7 +127,7 @@ fn remote_client_liveness_is_checked_via_channel() {
 }
 
 #[test]
-fn echoes_trigger_at_most_one_liveness_check() {
+fn echoed_messages_trigger_at_most_one_liveness_check() {
     let mut presence = with_ana();
     let echo = |clock| awareness_update(5, clock, "{}");
     assert_eq!(presence.announce(ANA_AGAIN, &echo(1)).check_alive, Some(ANA));
@@ -141,7 +141,7 @@ fn echoes_trigger_at_most_one_liveness_check() {
 }
 
 #[test]
-fn clients_per_connection_are_limited() {
+fn number_of_clients_per_connection_is_limited() {
     let mut presence = RoomPresence::default();
     for client in 0..CONNECTION_PRESENCES_MAX as ClientId {
         assert!(presence.announce(MALLORY, &awareness_update(client, 1, "{}")).publish.is_some());

@@ -23,7 +23,8 @@ use super::request::StatelessMessage;
 use super::state::Publication;
 use crate::runtime::metrics::Metrics;
 
-/// Timeout for publishing an awareness message. A caret position is useless after that.
+/// Timeout for publishing an awareness message. After this long, the cursor position is too stale to be
+/// useful.
 const PRESENCE_MAX: Duration = Duration::from_secs(5);
 
 /// All in-flight publications, as futures polled by the room's task.
@@ -43,7 +44,7 @@ pub(super) struct Publications {
 
 /// Result of a publication.
 pub(super) enum PublishOutcome {
-    /// An edit is in the log and on the channel, or could not be published.
+    /// The result of writing an edit to the log and publishing it on the channel.
     Edit(Result<LogId, ClientError>),
     /// Every edit up to this publication is saved.
     Saved(PublicationNumber),
@@ -65,7 +66,7 @@ impl Publications {
         }
     }
 
-    /// Adds an edit. [`Publications::send_new`] sends it.
+    /// Queues an edit to be sent by [`Publications::send_new`].
     pub(super) fn publish(&mut self, Publication { update, author }: Publication) {
         let (document_client, counted) =
             (self.document_client.clone(), PendingEditGuard::count(&self.metrics));
@@ -77,7 +78,7 @@ impl Publications {
         self.edits.push(publish.boxed());
     }
 
-    /// Adds an awareness update. [`Publications::send_new`] sends it.
+    /// Queues an awareness update to be sent by [`Publications::send_new`].
     pub(super) fn announce(&mut self, update: Bytes) {
         let document_client = self.document_client.clone();
         let publish =
@@ -85,7 +86,7 @@ impl Publications {
         self.presence.extend(publish);
     }
 
-    /// Adds a stateless message. [`Publications::next`] sends it.
+    /// Queues a stateless message to be sent by [`Publications::next`].
     pub(super) fn broadcast(&mut self, StatelessMessage { sender, payload }: StatelessMessage) {
         let document_client = self.document_client.clone();
         let publish = self.channel_only(payload.len(), async move {
@@ -136,7 +137,7 @@ impl Publications {
         .await
     }
 
-    /// Starts a save check up to this publication, unless one is already pending.
+    /// Starts checking whether all edits up to this publication are saved, unless a check is already pending.
     pub(super) fn await_saved(&mut self, publication: PublicationNumber) {
         if self.barrier.is_some() {
             return;
@@ -175,7 +176,8 @@ impl Publications {
         self.edit_bytes.load(Ordering::Relaxed)
     }
 
-    /// Returns true if more edits can be added. Limits the edits queued for the cluster.
+    /// Returns true if more edits can be queued. This limits the backlog of edits waiting to be sent to the
+    /// cluster.
     pub(super) fn has_capacity(&self) -> bool {
         self.edits.len() < ROOM_PUBLISHING_MAX && self.bytes() < ROOM_PUBLISHING_BYTES_MAX
     }
@@ -233,7 +235,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn pending_awareness_is_limited_separately_from_edits() {
+    async fn pending_awareness_updates_and_edits_have_separate_limits() {
         let folder = TestDir::new("publications");
         let node = TestNode::redis(folder.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();

@@ -19,7 +19,7 @@ use crate::room::save::load::EncodedDocument;
 #[derive(Debug)]
 pub(super) struct QueryQueue {
     waiting: VecDeque<PendingQuery>,
-    /// The time until which all other work has priority.
+    /// Other work takes priority over queries until this time.
     rests_until: Instant,
 }
 
@@ -95,7 +95,8 @@ impl Actor {
         self.questions.record_duration(begun.elapsed(), Instant::now());
     }
 
-    /// Readers decode, and thereby validate, the update on their own threads.
+    /// Replies to the pending readers. Each reader decodes the update on its own thread, which also validates
+    /// it.
     fn answer_readers(&self, readers: Vec<oneshot::Sender<EncodedDocument>>, out: &mut Effects) {
         let Ok(update) = self.room.encode() else {
             out.broken = true;

@@ -11,13 +11,14 @@ pub enum RoomRequest {
     Offline(ValidatedEdit),
     /// An edit.
     Edit(ValidatedEdit),
-    /// Send this client a sync step 1 to request the edits that the room lacks.
+    /// Sends sync step 1 to this client to request the edits that the room is missing.
     Resync,
     /// An awareness update.
     Presence(Bytes),
     /// A HocuspocusProvider stateless message.
     Stateless(StatelessMessage),
-    /// This client is internal and announces multiple users. WebSocket clients cannot trigger this request.
+    /// Marks this client as an internal client that reports presence for multiple users. WebSocket clients
+    /// cannot trigger this request.
     SpeakForMany,
     /// Sets the author of subsequent edits. WebSocket clients cannot trigger this request.
     Author(Box<Author>),

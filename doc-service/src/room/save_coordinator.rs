@@ -26,7 +26,7 @@ pub(super) struct SaveCoordinator {
     was_modified: bool,
     /// True if the log may be missing some of the document's edits.
     doubts_log: bool,
-    /// True if the last save was the final one before closing, and succeeded.
+    /// True if the most recent save was the final save before closing and it succeeded.
     pub(super) has_saved_last: bool,
     running: Option<RunningSave>,
 }
@@ -42,8 +42,8 @@ struct RunningSave {
 /// Events from a running save.
 pub(super) enum SaveEvent {
     Ask(SaveRequest),
-    /// The save has finished. Holds the result, the job, and the size of the edits included in the captured
-    /// state.
+    /// The save has finished. Contains the result, the job, and the size of the edits included in the
+    /// captured state.
     Done(SaveOutcome, Option<Box<SaveJob>>, Size),
 }
 

@@ -19,7 +19,7 @@ const LOG_PARTS: usize = 4;
 /// document.
 const SLACK_PARTS: usize = 8;
 
-/// Cooldown before a rejected edit triggers another measurement of a full document.
+/// Minimum delay before a rejected edit can cause a document at its size limit to be measured again.
 const MEASURE_PAUSE: Duration = Duration::from_secs(10);
 
 /// The size of a document, and its share of the service's memory.
@@ -40,7 +40,7 @@ impl DocumentSize {
     ///
     /// # Errors
     ///
-    /// Other documents have used up the memory.
+    /// Fails if other documents have exhausted the memory budget.
     pub fn new(mut reservation: Reservation, state: Size, log: Size) -> Result<DocumentSize, CloseReason> {
         // The memory estimate for the log is an upper bound. An overestimate must not permanently prevent the
         // document from opening.
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn full_document_accepts_edits_again_after_deletions() {
+    fn document_at_size_limit_accepts_edits_again_after_deletions() {
         let (mut full, now) = (document(size(100, MAX)), Instant::now());
         assert!(matches!(full.admit(1, false, now), Err(CloseReason::TooBig(_, MAX))));
         assert_eq!(full.admit(1_000, true, now), Ok(()));

@@ -40,7 +40,8 @@ impl UnloggedUpdates {
         self.heard.shrink_to_fit();
     }
 
-    /// Drops all updates. Another service has trimmed the log, so they can no longer be found.
+    /// Drops all tracked updates. Used when another service has trimmed the log, because the updates can no
+    /// longer be found there.
     pub fn clear(&mut self) {
         self.heard = HashMap::new();
     }

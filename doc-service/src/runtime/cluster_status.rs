@@ -9,10 +9,11 @@ use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{MACHINES_FOR_FAILOVER, SLOTS};
 use shared::names::LAST_BACKUP_KEY;
 
-/// Reply timeout. A slower node counts as down.
+/// Timeout for a node's reply. A node that does not reply in time is considered down.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
-/// Delay before also trying the next seed. Nodes log every connection abandoned mid-handshake.
+/// Delay before trying the next seed node in parallel. The delay reduces log noise, because nodes log every
+/// connection that is abandoned mid-handshake.
 const HEAD_START: Duration = Duration::from_millis(300);
 
 /// A cluster node.
@@ -63,11 +64,11 @@ impl NodeStatus {
     }
 }
 
-/// Returns all nodes. A server without cluster mode is one node with all slots.
+/// Returns all nodes. A standalone server is reported as a single node that owns all slots.
 ///
 /// # Errors
 ///
-/// No seed responds.
+/// Fails if none of the seed nodes respond.
 pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
     let ask = |(place, seed)| {
         Box::pin(async move {
@@ -112,7 +113,7 @@ async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Re
 ///
 /// # Errors
 ///
-/// No seed responds.
+/// Fails if none of the seed nodes respond.
 pub async fn report(config: &ClientConfig) -> Result<ClusterReport, String> {
     let nodes = nodes(config).await?;
     // Other nodes would reply with a redirect.

@@ -31,7 +31,7 @@ pub struct FetchResponse {
 ///
 /// # Errors
 ///
-/// The server is unreachable or untrusted, or its response is not HTTP.
+/// Fails if the server is unreachable or untrusted, or if its response is not valid HTTP.
 pub async fn fetch(
     url: &Url,
     head: Builder,
@@ -52,7 +52,7 @@ pub async fn fetch(
     Ok(FetchResponse { response: sender.send_request(request).await?, connection })
 }
 
-/// Returns the host, without the brackets of an IPv6 address.
+/// Returns the host, stripping the brackets if it is an IPv6 address.
 pub fn host(url: &Url) -> &str {
     url.host_str().unwrap_or_default().trim_matches(['[', ']'])
 }

@@ -17,10 +17,10 @@ const ANSWER_MAX: Duration = Duration::from_secs(2);
 /// Timeout for saving a write. Redis syncs its log once a second, and so does its replica.
 const SAVED_MAX: Duration = Duration::from_secs(4);
 
-/// Minimum interval between the starts of checks.
+/// Minimum time from the start of one check to the start of the next.
 const CHECK_DISTANCE: Duration = Duration::from_millis(500);
 
-/// Settings polling interval when no check is requested.
+/// How often the settings are polled when no check has been requested.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
 /// Reasons why edits cannot currently be saved.
@@ -32,7 +32,7 @@ pub enum HealthProblem {
     /// A primary reports that slots are not served.
     #[error("{0} reports that the cluster is down")]
     Down(Address),
-    /// A primary rejects the request, fails, or has an unsafe setting.
+    /// A primary rejected the request, failed, or has an unsafe setting.
     #[error("cluster error: {0}")]
     Cluster(#[from] ClientError),
 }
@@ -54,7 +54,7 @@ pub struct Health {
 }
 
 impl Health {
-    /// Creates a monitor for this client's cluster. Its health is initially unknown.
+    /// Creates a health monitor for the client's cluster. The status is initially unknown.
     pub fn new(client: Client) -> Health {
         let unknown = || watch::Sender::new(Err(HealthProblem::Silent));
         Health {
@@ -70,7 +70,7 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// The problem that [`Health::check`] found.
+    /// Fails if [`Health::check`] finds a problem.
     pub async fn request_check(&self) -> HealthResult {
         let mut checked = self.checked.subscribe();
         self.asked.notify_one();
@@ -104,8 +104,8 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// [`HealthProblem::Down`] if a node reports the cluster down, and the errors of
-    /// [`Health::check_settings`]. Also [`HealthProblem::Cluster`] if the write is not saved in time.
+    /// [`HealthProblem::Down`] if a node reports that the cluster is down, or [`HealthProblem::Cluster`] if
+    /// the write is not saved in time. Errors from [`Health::check_settings`] are passed through.
     pub async fn check(&self) -> HealthResult {
         let meaning = self.check_settings().await?;
         timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;
@@ -125,7 +125,7 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// A primary does not respond.
+    /// Fails if a primary does not respond.
     pub async fn damaged_slots(&self) -> Result<Vec<String>, ClientError> {
         let mut slots = Vec::new();
         for (node, info) in self.client.each_primary(&Command::new("INFO").arg("persistence")).await {

@@ -54,7 +54,7 @@ pub struct UnauthenticatedLog {
 }
 
 impl UnauthenticatedLog {
-    /// Logs an event and its reason, unless this minute's limit is reached.
+    /// Logs an event and its reason, unless the per-minute rate limit has been reached.
     pub fn write(&self, what: &str, why: &dyn Display) {
         let events = {
             let mut period = self.period.lock();

@@ -29,7 +29,8 @@ pub struct Metrics {
     pub rooms: Gauge,
     /// Currently connected WebSocket clients.
     pub clients: Gauge,
-    /// Edits being written to the log. High if the cluster is slow or unreachable.
+    /// Number of edits currently being written to the log. This rises when the cluster is slow or
+    /// unreachable.
     pub edits_waiting: Gauge,
     /// Documents closed because the cluster timed out.
     pub away_total: Counter,
@@ -65,7 +66,7 @@ pub struct Metrics {
     pub saved: DurationHistogram,
 }
 
-/// Values sampled at scrape time. Unavailable ones are omitted.
+/// Values sampled at scrape time. Any value that is unavailable is omitted.
 #[derive(Debug, Default)]
 pub struct SampledMetrics {
     /// Describes the durability guarantee for *saved* edits on this cluster.
@@ -80,11 +81,11 @@ pub struct SampledMetrics {
     pub cluster: Option<ClusterReport>,
 }
 
-/// Returns the free and total bytes of a directory's disk.
+/// Returns the free and total space, in bytes, on the disk that contains a directory.
 ///
 /// # Errors
 ///
-/// The directory is inaccessible.
+/// Fails if the directory is inaccessible.
 pub fn disk_bytes(folder: &Path) -> io::Result<(u64, u64)> {
     let disk = rustix::fs::statvfs(folder)?;
     Ok((disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize)))
@@ -221,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn series_names_match_dashboards() {
+    fn metric_names_match_dashboards() {
         let metrics = Metrics::default();
         metrics.seen.observe(Duration::from_micros(700));
         metrics.snapshots_total.inc();
@@ -242,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn dashboard_and_alerts_reference_only_existing_series() {
+    fn dashboard_and_alerts_reference_only_existing_metrics() {
         let replicas = vec![ReplicaReport { of: "two".into(), lag_bytes: Some(0) }];
         let machines = vec![MachineReport { name: "one".into(), is_up: true, slots: 1, replicas }];
         let cluster = Some(ClusterReport { machines, risk: None, last_backup: Some(1) });

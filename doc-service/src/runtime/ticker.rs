@@ -1,4 +1,4 @@
-//! A shared tick for timers that need not be exact.
+//! A shared tick for timers that do not need to be precise.
 //!
 //! A wakeup usually costs more than the work it triggers, and batched requests share system calls and round
 //! trips. Document and connection timers are therefore aligned to fire together.
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nearby_timers_are_coalesced() {
+    fn timers_with_similar_deadlines_are_coalesced() {
         let origin = Instant::now();
         let due = |ms| {
             TickOrigin(origin).aligned_deadline(origin + Duration::from_millis(ms), Duration::from_secs(3))

@@ -65,7 +65,7 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Fails if the cluster request fails.
     pub async fn revision(&self) -> Result<String, ClientError> {
         let revision = self.client.call(self.command("HGET").arg(REVISION)).await?;
         Ok(revision.as_str().unwrap_or("0").to_owned())
@@ -75,7 +75,7 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// The cluster request fails, or a thread is corrupt.
+    /// Fails if the cluster request fails or a thread is corrupt.
     pub async fn threads(&self) -> Result<Threads, CatalogError> {
         read(self.client.call(self.command("HGETALL")).await?)
     }
@@ -84,7 +84,7 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Fails if the cluster request fails.
     pub async fn is_done(&self, digest: &str) -> Result<bool, ClientError> {
         Ok(!self.client.call(self.score(digest)).await?.is_null())
     }
@@ -94,7 +94,8 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// `change` fails, the document is deleted or has too many comments, or the cluster request fails.
+    /// Fails if `change` returns an error, the document has been deleted or has too many comments, or the
+    /// cluster request fails.
     pub async fn update<E: From<CatalogError>>(
         &self,
         meta: &Meta,
@@ -161,7 +162,7 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// The JSON is corrupt. See also [`Comments::update`].
+    /// Fails if the JSON is corrupt. See also [`Comments::update`].
     pub async fn import(&self, meta: &Meta, json: &[u8]) -> Result<(), CatalogError> {
         let exported: Threads = serde_json::from_slice(json).map_err(corruption_error)?;
         let add = |threads: &mut Threads| {
@@ -171,11 +172,11 @@ impl<'a> Comments<'a> {
         self.update(meta, &random_id(), add).await.map(drop)
     }
 
-    /// Stores the threads next to the history of a document about to be deleted.
+    /// Stores the threads alongside the document's history before the document is deleted.
     ///
     /// # Errors
     ///
-    /// The cluster or the store fails.
+    /// Fails if a request to the cluster or the object store fails.
     pub async fn put_in_trash(&self, history: &HistoryStore, meta: &Meta) -> Result<(), CatalogError> {
         match self.export().await? {
             Some(json) => history.store.put(&object_name(meta), json.into()).await,
@@ -187,7 +188,7 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// The cluster or the store fails.
+    /// Fails if a request to the cluster or the object store fails.
     pub async fn restore_from_trash(&self, history: &HistoryStore, meta: &Meta) -> Result<(), CatalogError> {
         let Some(json) = history.store.get(&object_name(meta)).await? else { return Ok(()) };
         self.import(meta, &json).await?;
@@ -224,7 +225,8 @@ impl<'a> Comments<'a> {
         Ok([set, done, trim].into_iter().chain(gone).collect())
     }
 
-    /// Adds the document to these users' lists. Entries are never removed, so no race can hide a thread.
+    /// Adds the document to each of these users' lists. Entries are never removed, so a race condition cannot
+    /// cause a thread to be missed.
     async fn index_for_users(&self, people: BTreeSet<&str>) -> Result<(), ClientError> {
         let told: Vec<_> =
             people.into_iter().map(|person| self.add_to_index(commented_key(person))).collect();
@@ -253,7 +255,7 @@ impl<'a> Comments<'a> {
 ///
 /// # Errors
 ///
-/// The cluster request fails.
+/// Fails if the cluster request fails.
 pub async fn waiting_for(client: &Client, person: &str) -> Result<Vec<DocumentId>, ClientError> {
     let listed = client.call(Command::new("ZREVRANGE").key(commented_key(person)).int(0).int(-1)).await?;
     let ids = listed.elements().unwrap_or_default().iter().filter_map(|id| id.as_str()?.parse().ok());
@@ -274,7 +276,7 @@ async fn if_waiting(
     Ok(people.is_some_and(|people| people.contains(person)).then_some(id))
 }
 
-/// Returns an id for a command that has none.
+/// Generates a random id for a command that was sent without an id.
 pub fn random_id() -> String {
     format!("{:016x}", rng::random_u64())
 }

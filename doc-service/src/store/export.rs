@@ -26,7 +26,7 @@ static CALCULATIONS: Permits = Permits { taken: Mutex::new(0), given_back: Condv
 /// Maximum number of concurrent client exports. One calculation permit is reserved for saving.
 const TURNS_MAX: usize = CALCULATIONS_MAX - 1;
 
-/// Maximum concurrent plain text reads. Each holds its document in memory.
+/// Maximum number of concurrent plain text reads. Each read keeps its document in memory.
 const TEXT_TURNS_MAX: usize = 16;
 
 /// Maximum queued exports.
@@ -79,7 +79,7 @@ impl From<ExportError> for CatalogError {
 ///
 /// # Errors
 ///
-/// The document is corrupt, or formula evaluation times out.
+/// Fails if the document is corrupt or formula evaluation times out.
 pub fn readable(document: &Document) -> Result<String, ExportError> {
     match document.kind() {
         DocumentKind::Text => text::plain_text(document).map_err(|_| ExportError::Damaged),
@@ -93,7 +93,7 @@ pub fn readable(document: &Document) -> Result<String, ExportError> {
 ///
 /// # Errors
 ///
-/// The document is corrupt, or formula evaluation times out.
+/// Fails if the document is corrupt or formula evaluation times out.
 pub fn readable_state(kind: DocumentKind, update: &[u8]) -> Result<String, ExportError> {
     match kind {
         DocumentKind::Text => {
@@ -112,11 +112,12 @@ impl From<Workbook> for WorkbookState {
 }
 
 impl WorkbookState {
-    /// Blocks until the formulas are calculated. Without a checkpoint, each call calculates all of them.
+    /// Blocks until the formulas are calculated. If there is no checkpoint, every call recalculates all
+    /// formulas.
     ///
     /// # Errors
     ///
-    /// The calculation times out, or the replica has closed.
+    /// Fails if the calculation times out or the replica has closed.
     pub fn values(&self) -> Result<Arc<Values>, ExportError> {
         if let Some(checkpoint) = &self.checkpoint {
             return checkpoint.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed);
@@ -134,7 +135,7 @@ impl WorkbookState {
     ///
     /// # Errors
     ///
-    /// Formula evaluation times out.
+    /// Fails if formula evaluation times out.
     pub fn readable(mut self) -> Result<String, ExportError> {
         self.checkpoint.take_if(|checkpoint| checkpoint.wait(COMPUTE_DEADLINE).is_none());
         Ok(workbook_to_csv(&self.workbook, &*self.values()?))
@@ -177,7 +178,8 @@ impl ExportLimiter {
         }
     }
 
-    /// Acquires a permit for this [holder](crate::auth::Claims::holder), released on drop.
+    /// Acquires a permit for this [holder](crate::auth::Claims::holder). The permit is released when it is
+    /// dropped.
     ///
     /// # Errors
     ///

@@ -19,7 +19,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::store::catalog::CatalogError;
 
-/// Largest in-memory size, in bytes, for which running work inline is faster than waking another thread.
+/// Size threshold, in bytes of memory, up to which it is faster to run work inline than to hand it off to
+/// another thread.
 const QUICK_BYTES_MAX: usize = 128 * 1024;
 
 /// Granularity of memory reservations for temporary copies, in bytes. Smaller copies never wait for a
@@ -76,7 +77,8 @@ impl MemoryBudget {
         Reservation { memory: self.clone(), bytes: 0 }
     }
 
-    /// Waits for enough memory to copy a document. It is released when the permit is dropped.
+    /// Waits until there is enough memory to copy a document. The memory is released when the permit is
+    /// dropped.
     ///
     /// # Errors
     ///
@@ -91,7 +93,7 @@ impl MemoryBudget {
     ///
     /// # Errors
     ///
-    /// The wait timed out, or the work panicked.
+    /// Fails if the wait times out or the work panics.
     pub async fn with_copy<T: Send + 'static>(
         &self,
         weight: usize,
@@ -127,7 +129,7 @@ impl Reservation {
         &self.memory
     }
 
-    /// Resizes if the budget allows, and returns whether it did.
+    /// Resizes the reservation if the budget allows it. Returns true on success.
     pub fn try_resize(&mut self, bytes: usize) -> bool {
         let open_max = self.memory.bound / 4 * 3;
         let most = if bytes <= open_max / LIGHT_DOCUMENTS { open_max } else { open_max / 8 * 7 };
@@ -140,7 +142,8 @@ impl Reservation {
         has_room
     }
 
-    /// Resizes unconditionally, for memory already in use.
+    /// Resizes the reservation regardless of the budget. Use this to account for memory that is already in
+    /// use.
     pub fn resize(&mut self, bytes: usize) {
         self.memory.reserved.fetch_add(bytes, Ordering::Relaxed);
         self.memory.reserved.fetch_sub(std::mem::replace(&mut self.bytes, bytes), Ordering::Relaxed);
@@ -160,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_is_reserved_for_small_documents() {
+    fn large_documents_cannot_use_memory_reserved_for_small_documents() {
         let memory = Arc::new(MemoryBudget::new(2 << 30));
         let [mut first, mut second, mut third] = [(); 3].map(|()| memory.reserve());
         assert!(first.try_resize(memory.document_max()) && second.try_resize(memory.document_max()));
@@ -173,7 +176,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_large_copies_are_queued() {
+    async fn only_large_copies_wait_for_available_memory() {
         let memory = MemoryBudget::new(2 << 30);
         let first = memory.reserve_copy(memory.load_max()).await.unwrap();
         let mut second = Box::pin(memory.reserve_copy(memory.document_max() / 2));

@@ -1,4 +1,4 @@
-//! Stored data about documents.
+//! Storage for document-related data.
 //!
 //! - [`catalog`]: the document list. [`search`]: per-user listings and full-text search.
 //! - [`history`]: versions and the trash, in an object store.

@@ -1,4 +1,4 @@
-//! Two users edit in a real Chromium.
+//! Tests two users editing together in a real Chromium browser.
 
 use rustidocs_runtime::testing::Cluster;
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! Tests the document service as a process, with unmodified clients, on real clusters.
+//! End-to-end tests that run the document service as a separate process against real clusters and unmodified
+//! clients.
 //!
 //! Most tests run against our own nodes. Tests for which a Redis 7 Cluster could behave differently run
 //! against Redis as well. Coverage is end to end: Yjs client edits, *saved* acknowledgments, snapshots,

@@ -1,5 +1,5 @@
-//! Uses arbitrary bytes as a range's active log, with or without valid CRCs. They must be recovered or
-//! rejected, and a second recovery must give the same result.
+//! Uses arbitrary bytes as a range's active log, with or without valid CRCs. The log must be either recovered
+//! or rejected, and a second recovery must give the same result.
 
 #![no_main]
 

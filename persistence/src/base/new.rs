@@ -29,8 +29,8 @@ pub struct RewriteReport {
     pub freed_bytes: u64,
 }
 
-/// A base file that is being written. A range has at most one at a time. The file is removed if this is
-/// dropped before it is installed.
+/// A base file that is being written. Each range can have only one pending base file at a time. Dropping this
+/// value before the file is installed removes the file.
 #[derive(Debug)]
 pub(crate) struct PendingBase {
     pub(crate) core: Arc<Core>,
@@ -163,7 +163,8 @@ impl Drop for PendingBase {
     }
 }
 
-/// Removes an unreferenced file and returns its size in bytes. If this fails, recovery removes it.
+/// Removes an unreferenced file and returns its size in bytes. If the removal fails, the file is cleaned up
+/// during recovery.
 fn remove(path: &Path) -> u64 {
     let length = fs::metadata(path).map(|metadata| metadata.len()).unwrap_or_default();
     if let Err(error) = disk::remove(path) {

@@ -56,13 +56,14 @@ impl BaseWriter {
         Ok(writer)
     }
 
-    /// Starts a slot dumped at log stream offset `cut`, and returns a sink for its entries.
+    /// Begins writing a slot that was dumped at log stream offset `cut`, and returns a sink for the slot's
+    /// entries.
     pub(crate) fn begin_slot(&mut self, slot: Slot, cut: u64) -> SlotEntries<'_> {
         self.cuts[slot.index() - usize::from(self.first_slot)] = Some(cut);
         SlotEntries { slot, base: self }
     }
 
-    /// Returns a sink for more entries of the current slot.
+    /// Returns a sink for adding more entries to the current slot.
     pub(crate) fn continue_slot(&mut self, slot: Slot) -> SlotEntries<'_> {
         SlotEntries { slot, base: self }
     }
@@ -93,7 +94,7 @@ impl BaseWriter {
         self.cuts.iter().flatten().copied().max().unwrap_or_default()
     }
 
-    /// Keeps the file on drop, now that a manifest references it.
+    /// Prevents the file from being removed on drop. Called once a manifest references the file.
     pub(crate) fn keep(&mut self) {
         self.finished = true;
     }

@@ -74,7 +74,8 @@ pub(super) fn header_at(pass: u64) -> u64 {
     pass % 2 * PAGE_BYTES as u64
 }
 
-/// Offset of the record at this file position in this pass. It differs between passes.
+/// Returns the offset of the record at the given file position and pass. The same position has a different
+/// offset in each pass.
 pub(super) fn offset_at(pass: u64, at: u64) -> u64 {
     (pass * PASS_STRIDE).wrapping_add(at)
 }
@@ -98,8 +99,8 @@ pub(super) fn end_record(record: &mut Vec<u8>, length: u64) {
     record.resize(length as usize, 0);
 }
 
-/// Returns the chunks written since the journal was last reset, in the order they became durable. A torn
-/// final record is skipped, since it was never reported as durable.
+/// Returns the chunks written since the journal was last reset, in the order they became durable. A partially
+/// written final record is skipped, since it was never reported as durable.
 pub(super) fn pieces(journal: &[u8]) -> Result<Vec<JournalChunk<'_>>, JournalError> {
     let pass = last_pass(journal)?;
     let (mut pieces, mut at) = (Vec::new(), FIRST_RECORD as usize);
@@ -138,7 +139,7 @@ pub(super) fn all_pieces(journal: &[u8]) -> Vec<JournalChunk<'_>> {
     pieces
 }
 
-/// The current pass: the latest one with a valid header.
+/// Returns the current pass, which is the most recent pass with a valid header.
 fn last_pass(journal: &[u8]) -> Result<u64, JournalError> {
     let headers = [0, 1].map(|pass| {
         let header =
@@ -242,13 +243,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn only_the_last_pass_is_read(passes in passes()) {
+        fn only_the_latest_journal_pass_is_read(passes in passes()) {
             let (journal, _) = journal(&passes);
             prop_assert_eq!(&payloads(&journal).unwrap(), passes.last().unwrap());
         }
 
         #[test]
-        fn torn_write_loses_only_unacknowledged_data(
+        fn partial_write_loses_only_unacknowledged_data(
             passes in passes(), torn: Index, last_header: bool,
         ) {
             let (mut bytes, places) = journal(&passes);
@@ -294,7 +295,7 @@ mod tests {
         }
 
         #[test]
-        fn garbage_does_not_panic(
+        fn reading_arbitrary_bytes_does_not_panic(
             passes in passes(), holes in prop::collection::vec((any::<Index>(), any::<u8>()), 0..40),
         ) {
             let (mut bytes, _) = journal(&passes);

@@ -1,5 +1,5 @@
-//! The journal: a single file that makes data from all ranges durable when a caller is waiting. See
-//! FORMAT.md, "Journal".
+//! The journal: a single file used to persist data from all ranges when a caller is waiting for durability.
+//! See FORMAT.md, "Journal".
 //!
 //! # Layout
 //!
@@ -28,7 +28,7 @@ use format::{FIRST_RECORD, JournalChunk, PAGE_BYTES};
 const LENGTH_MIN: usize = if cfg!(feature = "sim") { 32 * 1024 } else { JOURNAL_BYTES_MIN };
 const LENGTH_MAX: usize = if cfg!(feature = "sim") { 4 * LENGTH_MIN } else { JOURNAL_BYTES_MAX };
 
-/// Number of zero bytes to write and sync at a time, so that fsyncs that callers are waiting for can run in
+/// Number of zero bytes to write and sync at a time. Working in chunks lets more urgent fsyncs run in
 /// between.
 const ZEROS_BYTES: usize = 1024 * 1024;
 
@@ -106,7 +106,8 @@ impl Journal {
         Ok(self)
     }
 
-    /// Prepares a larger journal on a separate thread. Writing that many zeros here would stall all waiters.
+    /// Prepares a larger journal on a separate thread, because zero-filling the file on this thread would
+    /// stall all waiting callers.
     fn grow(&mut self) {
         let length = (self.length as usize * JOURNAL_GROWTH).min(LENGTH_MAX);
         if self.longer.is_some() || length as u64 <= self.length {
@@ -235,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn journal_larger_than_pass_stride_resets_in_place() {
+    fn large_journal_is_reused_when_it_cannot_grow() {
         let folder = TestDir::new("journal");
         let layout = StoreLayout::new(folder.path());
         let mut journal = Journal::prepare(&layout, 9 * 1024 * 1024).unwrap().install().unwrap();

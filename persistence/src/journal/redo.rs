@@ -19,7 +19,8 @@ use crate::recovery::salvage::back_up_file;
 /// operation is idempotent.
 ///
 /// # Errors
-/// [`Error::Damaged`], [`Error::Version`], [`Error::Io`]: the journal is unchanged.
+/// Returns [`Error::Damaged`], [`Error::Version`], or [`Error::Io`] on failure, leaving the journal
+/// unchanged.
 pub(crate) fn redo(layout: &StoreLayout) -> Result<(), Error> {
     remove_if_exists(layout, false)?;
     let path = layout.journal();
@@ -77,7 +78,7 @@ pub(crate) fn redo_all(layout: &StoreLayout) -> Result<(), Error> {
     remove_if_exists(layout, true)
 }
 
-/// Removes the journal, or an unfinished one, if it exists.
+/// Removes the journal if it exists. If `finished` is false, removes the partially created journal instead.
 fn remove_if_exists(layout: &StoreLayout, finished: bool) -> Result<(), Error> {
     let path = if finished { layout.journal() } else { layout.journal_new() };
     match fs::metadata(&path) {

@@ -28,7 +28,7 @@ struct Source {
 }
 
 impl Source {
-    /// Reads the next record. Returns false if none is left.
+    /// Reads the next record. Returns false if there are no more records.
     fn advance(&mut self) -> Result<bool, Error> {
         self.offset += self.record.len() as u64;
         self.record.clear();

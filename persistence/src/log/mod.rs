@@ -76,9 +76,9 @@ impl LogFile {
         Ok(())
     }
 
-    /// Appends bytes that stay only in the journal until [`LogFile::flush`] writes them to the file. Does
-    /// nothing and returns `false` if there are too many or the disk is full. A full disk must be detected
-    /// now, not after the bytes are durable.
+    /// Appends bytes that are stored only in the journal until [`LogFile::flush`] writes them to the file.
+    /// Does nothing and returns `false` if too many bytes would be buffered or the disk is full. A full disk
+    /// must be detected at this point, before the bytes become durable.
     pub(crate) fn try_buffer(&self, bytes: &[u8]) -> bool {
         if bytes.len() as u64 > JOURNAL_RECORD_BYTES_MAX {
             return false;
@@ -117,7 +117,7 @@ impl LogFile {
         Ok(())
     }
 
-    /// Reads written bytes starting at file position `at`.
+    /// Reads previously written data, starting at file position `at`.
     pub(crate) fn read(&self, into: &mut [u8], at: u64) -> Result<(), Error> {
         let tail = self.tail.lock();
         let length = self.written.load(Ordering::Acquire) - tail.len() as u64;
@@ -129,12 +129,12 @@ impl LogFile {
         Ok(())
     }
 
-    /// Returns true if enough data is unsynced to make an fsync slow.
+    /// Returns true if there is so much unsynced data that an fsync would be slow.
     pub(crate) fn is_behind(&self) -> bool {
         self.written.load(Ordering::Relaxed) >= self.begun.load(Ordering::Relaxed) + WRITEBACK_BYTES
     }
 
-    /// Starts OS writeback if a lot of data is pending, leaving less for a later fsync.
+    /// Starts OS writeback if a lot of data is pending, so that a later fsync has less work to do.
     pub(crate) fn begin_writeback(&self) -> Result<(), Error> {
         if self.is_behind() {
             let (begun, written) = (self.begun.load(Ordering::Relaxed), self.written.load(Ordering::Acquire));

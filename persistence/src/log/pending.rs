@@ -34,7 +34,7 @@ pub(crate) struct NextLog {
 }
 
 impl PendingRecords {
-    /// An empty buffer for a log stream that ends at this offset.
+    /// Creates an empty buffer for a log stream that ends at the given offset.
     pub(crate) fn new(end: u64) -> PendingRecords {
         let records = RecordBuffer::new(end);
         PendingRecords { records, generation: Generation(1), next_logs: Vec::new(), dependency: None }
@@ -95,9 +95,9 @@ impl PendingRecords {
         self.generation
     }
 
-    /// Moves the pending records, which have no CRCs yet, to `into`, which must be empty. Later appends
-    /// belong to generation `next`. Returns the position of the records' dependency and the incremental files
-    /// to switch to.
+    /// Moves the pending records to `into`, which must be empty. Their CRCs have not been computed yet. Later
+    /// appends belong to generation `next`. Returns the position of the dependency within the records, and
+    /// the incremental files to switch to.
     pub(crate) fn take(&mut self, next: Generation, into: &mut Vec<u8>) -> (Option<usize>, Vec<NextLog>) {
         self.generation = next;
         if !self.records.is_empty() {

@@ -63,7 +63,7 @@ impl LogChunk {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`], [`Error::Damaged`]: the bytes are not a record.
+    /// Returns [`Error::Io`] if a read fails, or [`Error::Damaged`] if the data is not a valid record.
     pub fn read(&mut self, into: &mut Vec<u8>, bytes: usize) -> Result<bool, Error> {
         let before = into.len();
         while into.len() - before < bytes {

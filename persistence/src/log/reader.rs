@@ -24,7 +24,8 @@ pub(crate) struct IncrementInfo {
     pub(crate) start: u64,
     /// File size in bytes.
     pub(crate) length: u64,
-    /// Length of the valid part in bytes, including the header. 0 if even the header is invalid.
+    /// Length of the valid part of the file in bytes, including the header. This is 0 if the header itself is
+    /// invalid.
     pub(crate) valid: u64,
 }
 
@@ -37,7 +38,8 @@ pub(crate) struct LogScan {
 }
 
 impl LogScan {
-    /// Limits the valid part to this offset, which is a record start or the end of the log.
+    /// Ends the valid part of the log at this offset, which must be the start of a record or the end of the
+    /// log.
     pub(crate) fn end_at(&mut self, end: u64) {
         self.end = end;
         for found in &mut self.increments {

@@ -28,7 +28,7 @@ pub struct Rewrite {
 enum Stage {
     /// Waiting for this generation to be written, which completes the switch to the new incremental file.
     Switching(Generation),
-    /// Dumping slots. Holds the index of the next one within the range.
+    /// Slots are being dumped. Contains the index of the next slot within the range.
     Dumping(usize),
     /// Waiting for this generation to become durable. Until then, the base file may be ahead of the log.
     Syncing(Generation, FinishedBase),
@@ -38,7 +38,7 @@ enum Stage {
 /// Result of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RewriteStep {
-    /// One slot was dumped, or the next stage begins.
+    /// The step dumped one slot or advanced to the next stage.
     Working,
     /// The writer or the syncer must make progress first.
     Waiting,
@@ -84,8 +84,8 @@ impl Rewrite {
     ///
     /// # Errors
     ///
-    /// [`Error::Poisoned`], [`Error::SlotNotDumped`], [`Error::Io`]: discard the rewrite. Unless it is
-    /// poisoned, the store remains intact.
+    /// Returns [`Error::Poisoned`], [`Error::SlotNotDumped`], or [`Error::Io`] on failure, after which the
+    /// rewrite must be discarded. The store remains intact unless it is poisoned.
     pub fn step(&mut self, dump: &mut impl FnMut(Slot, SlotDump<'_>)) -> Result<RewriteStep, Error> {
         let core = Arc::clone(&self.new.core);
         core.poison.check()?;

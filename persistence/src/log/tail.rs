@@ -1,5 +1,5 @@
-//! Distinguishes a torn write at the end of a log, which a crash can cause, from corruption. See FORMAT.md,
-//! "What is a torn tail and what is damage".
+//! Determines whether invalid data at the end of a log is a partial write caused by a crash or actual
+//! corruption. See FORMAT.md, "What is a torn tail and what is damage".
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use crate::error::{Error, IoContext};
 use crate::header::HEADER_BYTES;
 use crate::record::{RECORD_HEADER_BYTES, RecordHeader, crc_with_length, offset_at};
 
-/// Sector size in bytes. Disks lose whole sectors.
+/// Sector size in bytes. When a disk loses a write, it loses whole sectors at a time.
 const SECTOR_BYTES: u64 = 512;
 
 /// Read size when scanning for a valid record.
@@ -57,8 +57,8 @@ impl Tail<'_> {
         if self.has_zero_sector(at, end)? { Ok(()) } else { Err(self.unexplained_damage(at, what)) }
     }
 
-    /// Returns an error if valid data follows. The earlier bytes were durable when it was written, so they
-    /// cannot be a torn tail.
+    /// Returns an error if the invalid bytes are followed by valid data. They were already durable when that
+    /// data was written, so they cannot be the result of an interrupted write.
     fn reject_if_valid_data_follows(&self, at: u64, after: u64, what: &str) -> Result<(), Error> {
         if self.followed {
             return Err(self.damaged(at, format!("{what}, and a later increment contains data")));
@@ -81,7 +81,7 @@ impl Tail<'_> {
         Ok(())
     }
 
-    /// Returns true if any sector in this byte range reads as zeros through its end.
+    /// Returns true if any sector in this byte range contains only zeros up to the end of that sector.
     fn has_zero_sector(&self, from: u64, to: u64) -> Result<bool, Error> {
         let mut at = from;
         while at < to {

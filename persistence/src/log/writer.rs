@@ -14,8 +14,8 @@ use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::record::seal;
 use crate::state::Core;
 
-/// A store's only writer. It is passive: a thread ([`Store::start`](crate::Store::start)) or a simulation
-/// drives it.
+/// The store's single log writer. It does not run on its own and must be driven by a thread
+/// ([`Store::start`](crate::Store::start)) or a simulation.
 #[derive(Debug)]
 pub struct LogWriter {
     pub(crate) core: Arc<Core>,
@@ -24,7 +24,7 @@ pub struct LogWriter {
     taken: Vec<Vec<u8>>,
 }
 
-/// How records reach a log file.
+/// Determines how records are written to a log file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WriteMode {
     /// Written to the file immediately.
@@ -50,7 +50,8 @@ impl LogWriter {
         LogWriter { core, increments, taken: vec![Vec::new(); RANGES] }
     }
 
-    /// Takes and writes one generation. Call it after an append, or when a caller is waiting.
+    /// Collects the pending records and writes them as one generation. Call this after an append, or when a
+    /// caller is waiting.
     ///
     /// # Errors
     ///
@@ -62,8 +63,8 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Takes one generation. With [`WriteMode::ToJournal`], the caller must publish the generation once it is
-    /// written.
+    /// Collects the pending records as one generation. With [`WriteMode::ToJournal`], the caller must publish
+    /// the generation once it is written.
     pub(crate) fn take(&mut self, mode: WriteMode) -> Result<Generation, Error> {
         self.core.writer_signal.clear();
         let (mut dependencies, mut next_logs) = ([None; RANGES], Vec::new());
@@ -86,7 +87,7 @@ impl LogWriter {
         Ok(generation)
     }
 
-    /// Writes a range's journal-only bytes to its file.
+    /// Writes any data that exists only in the journal to the range's log file.
     pub(crate) fn flush(&self, range: usize) -> Result<(), Error> {
         self.core.poison.check()?;
         self.increments[range].log.flush().inspect_err(|error| self.core.poison(error))

@@ -84,8 +84,8 @@ pub(super) fn check_format(layout: &StoreLayout, bytes: &[u8]) -> Result<(), Err
     }
 }
 
-/// Returns an error if an incomplete store has data: its `format` file was lost, and nothing may be
-/// overwritten.
+/// Returns an error if an incomplete store contains data. This means that its `format` file was lost, so the
+/// data must not be overwritten.
 fn reject_orphaned_data(layout: &StoreLayout, folder: &RangeDir) -> Result<(), Error> {
     let entries = match fs::read_dir(&folder.path) {
         Ok(entries) => entries,

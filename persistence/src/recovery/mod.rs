@@ -54,7 +54,7 @@ pub trait Replay: Sync {
     fn effect(&self, slot: Slot, effect: &[u8]) -> Result<(), String>;
 }
 
-/// Ignores the contents, for callers that only write.
+/// Discards the recovered data. Intended for callers that only write to the store.
 impl Replay for () {
     fn base_entry(&self, _: Slot, _: &[u8]) -> Result<(), String> {
         Ok(())
@@ -145,7 +145,7 @@ pub(crate) fn read_history(layout: &StoreLayout) -> Result<LogHistory, Error> {
     }
 }
 
-/// Reads a store's id, assigning one if it has none.
+/// Reads the store id, generating a new id if the store does not have one yet.
 pub(crate) fn read_or_create_id(layout: &StoreLayout) -> Result<StoreId, Error> {
     let path = layout.id();
     match fs::read(&path) {
@@ -157,7 +157,7 @@ pub(crate) fn read_or_create_id(layout: &StoreLayout) -> Result<StoreId, Error> 
     }
 }
 
-/// Assigns a store a new id.
+/// Assigns a new id to the store.
 fn write_id(layout: &StoreLayout) -> Result<StoreId, Error> {
     let (id, new) = (StoreId::random(), layout.dir().join("id.new"));
     write_durably(&new, format!("{id}\n").as_bytes())?;
@@ -165,7 +165,8 @@ fn write_id(layout: &StoreLayout) -> Result<StoreId, Error> {
     disk::sync_dir(layout.dir()).map(|()| id)
 }
 
-/// Runs the job for every range, on one thread per CPU. If several fail, returns the lowest range's error.
+/// Runs the job for every range, using one thread per CPU. If several ranges fail, returns the error from the
+/// lowest-numbered range.
 fn in_parallel<T: Send, U: Send>(
     ranges: impl IntoIterator<Item = T, IntoIter: Send>,
     job: impl Fn(T) -> Result<U, Error> + Sync,

@@ -101,7 +101,7 @@ pub(super) fn replay(range: &mut RecoveringRange, replay: &impl Replay) -> Resul
     Ok(())
 }
 
-/// Truncates a log's torn tail and syncs the rest, once every range is known to be good.
+/// Truncates a log's partially written tail and syncs the rest. Called after every range has been validated.
 pub(super) fn sync(range: &mut RecoveringRange, cut_torn: bool) -> Result<(), Error> {
     // Iterate in reverse, so that the incremental files stay contiguous if a crash interrupts this loop.
     for found in range.walked.increments.iter().rev() {
@@ -134,8 +134,8 @@ pub(super) fn finalize(range: RecoveringRange) -> Result<RecoveredRange, Error> 
     })
 }
 
-/// Creates an empty log for a partially received range. The range stays marked as receiving, so that it is
-/// not mistaken for an empty one: data it used to hold may be missing.
+/// Creates an empty log for a partially received range. Some of the range's earlier data may be missing, so
+/// it stays marked as receiving to avoid being mistaken for an empty range.
 fn reset_partial_range(
     folder: RangeDir,
     manifest: &Manifest,
@@ -156,7 +156,7 @@ fn reset_partial_range(
     Ok(RecoveredRange { log, has_header: false, end: 0, log_bytes: 0, manifest, report })
 }
 
-/// Truncates a torn tail, and syncs whatever a process crash left in the page cache.
+/// Truncates a partially written tail, and syncs any data that a process crash left in the page cache.
 fn truncate_and_sync_log(found: &IncrementInfo, cut_torn: bool) -> Result<Option<TornTail>, Error> {
     if found.length == 0 {
         return Ok(None);

@@ -25,7 +25,7 @@ pub struct RangeReport {
     pub covered: u64,
     /// Bytes read.
     pub bytes: u64,
-    /// The log's torn tail, if one was truncated.
+    /// The partially written log tail that was truncated, if any.
     pub torn: Option<TornTail>,
     /// Leftover files that were removed.
     pub removed: Vec<PathBuf>,
@@ -36,7 +36,7 @@ pub struct RangeReport {
 pub struct TornTail {
     /// The file.
     pub file: PathBuf,
-    /// File position of the truncation.
+    /// The position at which the file was truncated.
     pub at: u64,
     /// Number of bytes truncated.
     pub bytes: u64,

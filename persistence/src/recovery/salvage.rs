@@ -120,7 +120,8 @@ fn guess_manifest(folder: &RangeDir) -> Result<Manifest, Error> {
     Ok(Manifest { base, start, logs, ..Manifest::initial(folder.range) })
 }
 
-/// Truncates the log at the first corruption. Returns its end and the number of record bytes dropped.
+/// Truncates the log at the first point of corruption. Returns the new end offset and the number of record
+/// bytes dropped.
 fn truncate_log(folder: &RangeDir, manifest: &Manifest) -> Result<(u64, u64), Error> {
     let mut cut = 0;
     loop {

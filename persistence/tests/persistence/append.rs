@@ -1,4 +1,4 @@
-//! Append, wait, close and recover.
+//! Tests appending, waiting, closing, and recovery.
 
 use persistence::{Error, Fsync, Generation};
 

@@ -1,4 +1,4 @@
-//! Multi-slot writes: they are atomic across a crash, and a replica never has to buffer much.
+//! Tests that multi-slot writes are atomic across a crash, and that a replica never has to buffer much data.
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
@@ -143,7 +143,7 @@ fn write_spanning_two_records_is_atomic() {
 }
 
 #[test]
-fn store_is_not_truncated_after_completing_a_partial_sync() {
+fn partial_write_is_kept_during_and_after_an_incomplete_sync() {
     let (from, to) = (TestDir::in_memory(), TestDir::in_memory());
     let ((primary, keyspace), (copy, _)) = (start_store(&from), start_store(&to));
     let mut follower = primary.follow();
@@ -164,7 +164,7 @@ fn store_is_not_truncated_after_completing_a_partial_sync() {
 }
 
 #[test]
-fn backlog_keeps_parts_of_a_write_close_together() {
+fn backlog_keeps_records_of_a_multi_slot_write_close_together() {
     let folder = TestDir::in_memory();
     let (store, keyspace) = start_store(&folder);
     let mut rng = Rng::from_seed(34);

@@ -17,7 +17,7 @@ pub(crate) const FILL_THE_DISK: &str = "fill-the-disk";
 /// Rewrites range 0 with the base file limited to 64 KiB, and prints the error. Then appends once more and
 /// prints `durable`.
 pub(crate) const REWRITE_ON_FULL_DISK: &str = "rewrite-on-full-disk";
-/// Opens the store and prints how many numbers it holds. The file size limit is zero.
+/// Opens the store with the file size limit set to zero, and prints how many numbers the store contains.
 pub(crate) const OPEN_ON_FULL_DISK: &str = "open-on-full-disk";
 
 const JOB: &str = "PERSISTENCE_CHILD_JOB";
@@ -55,7 +55,8 @@ impl Child {
         self.child.id()
     }
 
-    /// Returns the job's next output line, skipping the test harness's. Empty at EOF.
+    /// Returns the job's next line of output, skipping output from the test harness. Returns an empty string
+    /// at EOF.
     pub(crate) fn read_line(&mut self) -> String {
         loop {
             let mut line = String::new();
@@ -91,7 +92,8 @@ fn report(what: impl std::fmt::Display) {
     output.flush().unwrap();
 }
 
-/// Runs the child process's job; a no-op in the parent. It is a test because a test binary runs nothing else.
+/// Entry point for the child process's job. Does nothing in the parent process. It is declared as a test
+/// because a test binary can only run tests.
 #[test]
 fn child_process_entry_point() {
     let (Ok(job), Some(dir)) = (std::env::var(JOB), std::env::var_os(DIR)) else { return };

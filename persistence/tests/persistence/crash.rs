@@ -130,7 +130,7 @@ proptest! {
     }
 
     #[test]
-    fn corruption_is_reported_or_loses_only_the_tail(
+    fn corruption_is_reported_or_affects_only_the_log_tail(
         script in script(40), damages in prop::collection::vec((any::<Index>(), damage()), 20),
     ) {
         let (folder, histories) = ScriptRunner::run(&script).crash();

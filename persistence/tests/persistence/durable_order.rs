@@ -146,7 +146,7 @@ fn rewrite_syncs_files_before_the_manifest_lists_them() {
 }
 
 #[test]
-fn recovery_syncs_leftover_data_before_recording_it() {
+fn recovery_fsyncs_unsynced_data_before_updating_the_manifest() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, syncer) = store.drivers().unwrap();
@@ -168,7 +168,7 @@ fn recovery_syncs_leftover_data_before_recording_it() {
 }
 
 #[test]
-fn group_is_durable_once_all_its_files_are_synced() {
+fn group_commit_is_durable_once_all_its_files_are_synced() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
@@ -189,7 +189,7 @@ fn group_is_durable_once_all_its_files_are_synced() {
 }
 
 #[test]
-fn group_commit_with_waiter_uses_the_journal() {
+fn group_commit_uses_the_journal_when_a_caller_is_waiting() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
@@ -272,7 +272,7 @@ fn full_journal_resets_once_logs_are_durable() {
 }
 
 #[test]
-fn awaited_data_is_written_to_the_journal_first() {
+fn data_is_written_to_the_journal_first_when_a_caller_is_waiting() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
@@ -346,7 +346,7 @@ fn logs_are_synced_if_there_is_no_space_for_a_journal() {
 }
 
 #[test]
-fn clean_shutdown_records_log_end_after_syncing() {
+fn clean_shutdown_syncs_the_log_before_recording_its_end_offset() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     steps(folder.path());

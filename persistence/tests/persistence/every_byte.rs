@@ -13,9 +13,9 @@ use crate::test_dir::TestDir;
 #[derive(Debug, Default, PartialEq, Eq)]
 struct OutcomeCounts {
     refused: usize,
-    /// Recovered without the log's tail.
+    /// Number of stores that were recovered but lost the end of the log.
     shorter: usize,
-    /// Recovered completely.
+    /// Number of stores that were recovered completely.
     whole: usize,
 }
 
@@ -127,7 +127,7 @@ fn corruption_is_detected_or_affects_only_the_tail() {
 }
 
 #[test]
-fn bad_tail_is_corruption_if_a_later_log_file_has_data() {
+fn invalid_tail_is_treated_as_corruption_if_a_later_log_file_has_data() {
     let (folder, _) = create_store();
     let [before, growing] = ["log.2", "log.3"].map(|name| folder.path().join("range-00").join(name));
     let whole = fs::read(&before).unwrap();

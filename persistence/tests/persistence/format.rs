@@ -98,7 +98,7 @@ fn reads_version_1_store() {
 }
 
 #[test]
-fn missing_or_foreign_file_is_named_in_error() {
+fn error_identifies_missing_or_unrecognized_file() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     keyspace.add(&store, slot(0), 1).unwrap();
@@ -152,7 +152,7 @@ fn failed_recovery_does_not_truncate_other_ranges() {
 }
 
 #[test]
-fn replay_error_aborts_recovery_and_names_the_file() {
+fn replay_error_aborts_recovery_and_includes_the_file_name() {
     let folder = TestDir::new();
     let (store, ..) = open(&on_demand_config(&folder)).unwrap();
     store.append(slot(0), |bytes| bytes.extend_from_slice(b"not eight")).unwrap();
@@ -166,7 +166,7 @@ fn replay_error_aborts_recovery_and_names_the_file() {
 }
 
 #[test]
-fn recovery_removes_leftovers_but_keeps_foreign_files() {
+fn recovery_removes_stale_files_but_keeps_unrelated_files() {
     let folder = TestDir::new();
     drop(open(&on_demand_config(&folder)).unwrap());
     let range = folder.path().join("range-00");
@@ -185,7 +185,7 @@ fn recovery_removes_leftovers_but_keeps_foreign_files() {
 }
 
 #[test]
-fn interrupted_creation_starts_over() {
+fn interrupted_store_creation_restarts_from_scratch() {
     let folder = TestDir::new();
     drop(open(&on_demand_config(&folder)).unwrap());
     fs::remove_file(folder.path().join("format")).unwrap();

@@ -1,4 +1,4 @@
-//! Runs the bodies of the fuzz targets on random bytes, so that every test run includes them without a
+//! Runs the fuzz targets on random bytes, so that they are exercised in every test run without requiring a
 //! fuzzer.
 
 use proptest::prelude::*;
@@ -20,7 +20,7 @@ proptest! {
     }
 
     #[test]
-    fn manifest_is_canonical_or_rejected(
+    fn only_canonical_manifests_are_accepted(
         bytes in bytes(200), text in "rustidocs range manifest 1\nrange [0-9]{1,2}\nbase (none|[0-9]{1,3} [0-9]{1,3})\nlogs [0-9]( [0-9]){0,3}\nreaches [0-9]{1,3}\n",
     ) {
         bodies::manifest(&bytes);

@@ -16,7 +16,7 @@ fn poll<T>(future: std::pin::Pin<&mut impl Future<Output = T>>) -> Poll<T> {
 }
 
 #[test]
-fn one_fsync_serves_all_waiters() {
+fn all_waiters_share_a_single_fsync() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
@@ -97,7 +97,7 @@ fn fsync_frequency_follows_the_configured_policy() {
 }
 
 #[test]
-fn open_generation_covers_all_earlier_appends() {
+fn waiting_for_current_generation_makes_all_earlier_appends_durable() {
     let folder = TestDir::new();
     let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();

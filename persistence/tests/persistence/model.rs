@@ -37,7 +37,7 @@ impl Keyspace {
         slots.for_each(|slot| self.effect(slot, &bytes).unwrap());
     }
 
-    /// Dumps a slot, as [`Store::rewrite`] requires. The only entry is the whole list.
+    /// Dumps a slot for [`Store::rewrite`]. The slot's whole list is written as a single entry.
     pub(crate) fn dump(&self, slot: Slot, dump: SlotDump<'_>) {
         let range = self.ranges[slot.range()].lock();
         let mut entries = dump.begin();

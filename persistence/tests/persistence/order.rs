@@ -1,5 +1,5 @@
-//! Many threads append to one range. The log order matches their lock order. There is no ordering across
-//! ranges.
+//! Tests concurrent appends to one range. Records appear in the log in the order in which the threads
+//! acquired the lock. There is no ordering across ranges.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -30,7 +30,7 @@ impl Replay for Recorder {
 }
 
 #[test]
-fn appends_to_a_range_follow_lock_order() {
+fn appends_to_a_range_are_logged_in_lock_acquisition_order() {
     let folder = TestDir::new();
     let (store, _) = Store::open(&on_demand_config(&folder), &Recorder::default()).unwrap();
     store.start().unwrap();

@@ -1,4 +1,5 @@
-//! A full or failing disk: the store acknowledges nothing, never retries, and keeps everything already saved.
+//! Tests a full or failing disk. The store must stop acknowledging writes, never retry, and preserve all data
+//! that was already saved.
 
 use std::path::Path;
 
@@ -80,7 +81,7 @@ fn log_file_is_durable_before_the_next_is_written() {
 }
 
 #[test]
-fn restart_truncates_short_write_and_keeps_acknowledged_data() {
+fn restart_discards_partial_write_and_keeps_acknowledged_data() {
     let folder = TestDir::new();
     let mut child = Child::start(FILL_THE_DISK, &folder);
     let (lines, refusal) = read_until_rejected(&mut child);
@@ -96,7 +97,7 @@ fn restart_truncates_short_write_and_keeps_acknowledged_data() {
     assert_eq!(report.torn_tails().count(), 1);
 }
 
-/// Returns the lines before the first one starting with `refused`, and that line.
+/// Reads until a line starts with `refused`. Returns the preceding lines along with that line.
 fn read_until_rejected(child: &mut Child) -> (Vec<String>, String) {
     let mut lines = Vec::new();
     loop {

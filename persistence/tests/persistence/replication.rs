@@ -33,7 +33,7 @@ impl StorePeer {
         self.store.apply(unapplied, effect).map(drop)
     }
 
-    /// Applies everything the follower currently has.
+    /// Applies all records that the follower has received so far.
     fn catch_up(&self, from: &StorePeer, follower: &mut LogFollower) {
         from.wait_written();
         for run in follower.take().unwrap().runs {
@@ -66,7 +66,7 @@ enum Step {
     /// Appends this many mutations, writing the log after every third one.
     Append(u16, u8),
     Follow,
-    /// Appends while the replica is offline. It then catches up from the files.
+    /// Appends mutations while the replica is offline. The replica then catches up from the log files.
     Away(u16, u8),
     /// Kills and reopens the replica.
     Crash,

@@ -59,7 +59,7 @@ pub(crate) struct ScriptRunner {
     histories: Vec<RangeHistory>,
 }
 
-/// The state lost in a crash.
+/// The in-memory state, which is lost in a crash.
 struct OpenStore {
     store: Store,
     keyspace: Keyspace,
@@ -99,8 +99,8 @@ impl RangeHistory {
         state
     }
 
-    /// Returns how many mutations must be replayed to produce this state, if any prefix does. The result is
-    /// unique because appended numbers never repeat.
+    /// Returns the length of the prefix of mutations that produces this state, if there is such a prefix. The
+    /// result is unique because appended numbers never repeat.
     pub(crate) fn prefix(&self, state: &KeyspaceState) -> Option<usize> {
         let effects = state.values().map(Vec::len).sum::<usize>();
         (effects <= self.appended.len() && self.state(effects) == *state).then_some(effects)

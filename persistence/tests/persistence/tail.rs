@@ -86,7 +86,8 @@ fn log_header() -> Vec<u8> {
     header(b"RUSTILOG", 0, 1, 0)
 }
 
-/// A three-record log, and the position of each part: header, records, end.
+/// Returns a log with three records, along with the positions of the header, each record, and the end of the
+/// log.
 fn three_records() -> (Vec<u8>, Vec<usize>) {
     let (mut bytes, mut places) = (log_header(), vec![0]);
     for effects in 1..=3 {
@@ -107,7 +108,8 @@ fn complete_before(places: &[usize], byte: usize) -> (usize, usize) {
     ((0..parts).sum(), places[parts])
 }
 
-/// A log with a short record and one that spans nearly five sectors. The latter begins at the returned byte.
+/// Returns a log with one short record and one long record that spans nearly five sectors, along with the
+/// byte offset of the long record.
 fn long_record() -> (Vec<u8>, usize) {
     let short = record(0, &[(0, &number(1))]);
     let value: Vec<u8> = (0..2_400).map(|at| (at % 251 + 1) as u8).collect();
@@ -126,7 +128,7 @@ fn record_of_length(length: usize) -> Vec<u8> {
 }
 
 #[test]
-fn any_log_prefix_is_a_valid_crash_state() {
+fn recovery_accepts_a_log_truncated_at_any_offset() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for length in 0..=whole.len() {
         let (effects, end) = complete_before(&places, length);
@@ -139,7 +141,7 @@ fn any_log_prefix_is_a_valid_crash_state() {
 }
 
 #[test]
-fn trailing_zeros_are_a_valid_crash_state() {
+fn recovery_accepts_a_log_with_trailing_zeros() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for part in &places {
         for zeros in [1, 15, 16, 55, SECTOR, 10_000] {
@@ -166,7 +168,7 @@ fn zeros_within_a_sector_are_reported_as_corruption() {
 }
 
 #[test]
-fn lost_sector_is_treated_as_a_torn_write() {
+fn lost_sector_is_treated_as_an_incomplete_write() {
     let (log, (whole, at)) = (Log::new(), long_record());
     let sectors = (at / SECTOR)..whole.len().div_ceil(SECTOR);
     assert!(sectors.len() >= 4);
@@ -187,7 +189,7 @@ fn lost_sector_is_treated_as_a_torn_write() {
 }
 
 #[test]
-fn tolerates_torn_header_across_sector_boundary() {
+fn tolerates_partially_written_header_at_a_sector_boundary() {
     let log = Log::new();
     for before in (2..16).step_by(2) {
         // The first sector holds `before` bytes of the second record's header.
@@ -220,7 +222,7 @@ fn any_bit_flip_in_a_log_is_detected() {
 }
 
 #[test]
-fn unrelated_file_is_rejected_as_a_log() {
+fn unrelated_file_is_not_accepted_as_a_log() {
     let log = Log::new();
     let (records, _) = three_records();
     let elf = [&b"\x7fELF\x02\x01\x01"[..], &[0; 600]].concat();
@@ -262,7 +264,7 @@ fn unrelated_file_is_rejected_as_a_log() {
 }
 
 #[test]
-fn trailing_garbage_is_rejected_at_its_offset() {
+fn trailing_garbage_is_rejected_and_its_offset_is_reported() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for foreign in [
         &b"somebody wrote more here"[..],
@@ -292,7 +294,7 @@ fn trailing_garbage_is_rejected_at_its_offset() {
 }
 
 #[test]
-fn bad_record_length_is_not_treated_as_a_torn_write() {
+fn invalid_record_length_is_not_treated_as_an_incomplete_write() {
     let (log, (mut whole, places)) = (Log::new(), three_records());
     whole[places[3] + 6] ^= 1;
     let Outcome::Damaged { at, what } = log.open_with(&whole) else { panic!("taken") };

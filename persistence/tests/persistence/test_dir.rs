@@ -14,7 +14,8 @@ impl TestDir {
         TestDir::new_in(&std::env::temp_dir())
     }
 
-    /// An in-memory directory, if available. For file-heavy tests that simulate crash losses themselves.
+    /// Creates a directory on an in-memory file system, if one is available. Intended for I/O-heavy tests
+    /// that simulate data loss from crashes themselves.
     pub(crate) fn in_memory() -> TestDir {
         let memory = Path::new("/dev/shm");
         if memory.is_dir() { TestDir::new_in(memory) } else { TestDir::new() }
@@ -28,7 +29,7 @@ impl TestDir {
         TestDir { path, kept: false }
     }
 
-    /// An existing directory. Its owner removes it.
+    /// Wraps an existing directory. The directory's owner is responsible for removing it.
     pub(crate) fn existing(path: PathBuf) -> TestDir {
         TestDir { path, kept: true }
     }
@@ -37,7 +38,7 @@ impl TestDir {
         &self.path
     }
 
-    /// Copies the directory, giving the state that a process crash would leave now.
+    /// Copies the directory to capture the state it would be in if the process crashed now.
     pub(crate) fn copy(&self) -> TestDir {
         let copy = TestDir::new_in(self.path.parent().unwrap());
         copy_all(&self.path, &copy.path);

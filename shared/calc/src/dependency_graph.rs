@@ -33,7 +33,7 @@ const CLOCK: Address = (0, 0, 0);
 pub(super) struct DependencyGraph {
     /// True if a formula may read any cell.
     any: bool,
-    /// Single cells, each with a formula that reads it.
+    /// References to single cells, stored as pairs of a cell and a formula that reads it.
     cells: BTreeSet<(Address, Address)>,
     ranges: BTreeMap<CellRange, BTreeSet<Address>>,
     references: usize,
@@ -152,7 +152,8 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
     Some(found)
 }
 
-/// Returns a criteria function's ranges, each resized to match the largest. `None` if any is computed.
+/// Returns a criteria function's ranges, each resized to match the largest. Returns `None` if any of the
+/// ranges is computed dynamically.
 fn criteria_ranges(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<CellRange>> {
     let is_range = |(place, _): &(usize, &Node)| !is_criterion(name, *place);
     let ranges = args.iter().enumerate().filter(is_range).map(|(_, arg)| range(arg, at));

@@ -1,4 +1,4 @@
-//! Incremental recalculation gives the same values as a full one.
+//! Tests that incremental recalculation gives the same values as full recalculation.
 
 use std::sync::Arc;
 

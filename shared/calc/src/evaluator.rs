@@ -1,5 +1,5 @@
-//! An engine and its workbook. It takes full workbooks and edits, and returns formula values. The result size
-//! is limited.
+//! Wraps an engine and its workbook. The evaluator accepts full workbooks or individual edits and returns
+//! formula values, subject to a size limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -44,10 +44,11 @@ pub struct ComputedCell {
     pub value: CalcValue,
 }
 
-/// Computes on the caller's thread, which needs a stack of [`STACK_BYTES`](super::STACK_BYTES).
+/// Evaluates formulas on the calling thread, which must have a stack size of at least
+/// [`STACK_BYTES`](super::STACK_BYTES).
 #[derive(Default)]
 pub struct Evaluator {
-    /// `None` before the first workbook.
+    /// The engine, or `None` until the first workbook is loaded.
     engine: Option<IronCalc>,
     /// Positions of the formulas in each sheet.
     formulas: Vec<BTreeSet<(usize, usize)>>,

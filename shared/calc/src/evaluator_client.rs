@@ -1,11 +1,11 @@
 //! Calculates a workbook on another thread, never blocking the caller. Changes that arrive during a
 //! calculation are coalesced, unless a [`Checkpoint`] separates them.
 //!
-//! Without formulas, no state is kept and edits are not even forwarded.
+//! If a workbook has no formulas, the evaluator keeps no state and edits are not forwarded to it.
 //!
-//! The engine can crash at any time, because a formula can exceed its limits (see
-//! [`process`](super::process)). That formula is then located and shows [`LIMIT_ERROR`]. If no single formula
-//! is the cause, every formula shows it.
+//! The engine can crash at any time, because a formula can exceed the resource limits (see
+//! [`process`](super::process)). The evaluator then finds the offending formula and sets its value to
+//! [`LIMIT_ERROR`]. If no single formula is responsible, all formulas show this error.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ use super::work_queue::{CalcWorkItem, Edits, Slot, WorkQueue};
 /// faster for the caller.
 const EDITED_CELLS_MAX: usize = 2_000;
 
-/// Idle time before an evaluator's thread exits. The next change starts a new one.
+/// How long an evaluator's thread can be idle before it exits. The next change starts a new thread.
 const THREAD_KEPT: Duration = Duration::from_secs(1);
 
 static FULL_CALCULATIONS: AtomicU64 = AtomicU64::new(0);
@@ -40,7 +40,7 @@ pub fn full_calculations() -> u64 {
     FULL_CALCULATIONS.load(Ordering::Relaxed)
 }
 
-/// An evaluator. Dropping it stops its calculation.
+/// A handle to an evaluator. Dropping the handle cancels any running calculation.
 pub struct EvaluatorClient {
     shared: Arc<Shared>,
     /// Number of workbooks and edits submitted so far.
@@ -126,7 +126,7 @@ impl EvaluatorClient {
         Ok(EvaluatorClient { shared, handed: 0, rules: Vec::new() })
     }
 
-    /// Queues work. If no thread can be started for it, the next change tries again.
+    /// Queues work. If the worker thread cannot be started, this is retried on the next change.
     fn submit(&self, inbox: &mut Inbox, work: CalcWorkItem) {
         inbox.queue.push(CalcWorkItem { generation: self.handed, ..work });
         if let Err(error) = self.shared.wake(inbox) {
@@ -266,7 +266,8 @@ struct EngineExited;
 
 /// The running engine: on this thread, or in another process.
 enum RunningEngine {
-    /// `None` before the first formula, and after the engine has failed.
+    /// An engine on this thread. It is `None` until there is a formula to evaluate, and after the engine has
+    /// failed.
     Here(Option<Box<Evaluator>>),
     Elsewhere(PoolClient),
 }

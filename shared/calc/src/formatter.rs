@@ -17,11 +17,11 @@ use super::stepwise::StepwiseEvaluation;
 
 // Unicode reserves these code points for internal use.
 
-/// Starts a request, which holds a column count and the elements.
+/// Marks the start of a request, which consists of a column count followed by the elements.
 pub(super) const QUESTION: char = '\u{fdd0}';
 /// Separates a request from its response.
 pub(super) const ANSWER: char = '\u{fdd1}';
-/// Separates a value from its format, and the columns of a response.
+/// Separates a value from its format. Also used as the column separator in a response.
 pub(super) const BETWEEN: char = '\u{fdd2}';
 /// Precedes each request element, and separates response rows.
 pub(super) const END: char = '\u{fdd3}';

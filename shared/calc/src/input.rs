@@ -55,14 +55,14 @@ pub struct WorkbookInput {
     pub sheets: Vec<SheetInput>,
     /// Defined names, each with a formula that starts with `=`.
     pub names: Vec<(String, String)>,
-    /// True if circular references are iterated until they converge.
+    /// True if circular references are calculated iteratively until they converge.
     pub iterates: bool,
 }
 
 /// One sheet.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SheetInput {
-    /// Its id in the document.
+    /// The sheet's id in the document.
     pub id: SheetId,
     /// The sheet name, for `INDIRECT`. Empty for a sheet of conditional format formulas.
     pub name: Arc<str>,
@@ -194,8 +194,8 @@ pub(super) fn to_engine_syntax(
     formula::structured::with_addresses(shown, workbook, row, push_name)
 }
 
-/// Returns true if the formula is within the engine's limits. No spreadsheet accepts more than 8192
-/// characters.
+/// Returns true if the formula is within the engine's limits. Spreadsheet applications do not accept formulas
+/// longer than 8192 characters.
 fn fits(shown: &str) -> bool {
     const _: () = assert!(FORMULA_NESTING_MAX <= 256, "the engine's stack size depends on this limit");
     shown.chars().count() <= 8192 && formula::check::check_nesting(shown).is_ok()

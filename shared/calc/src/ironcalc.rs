@@ -39,7 +39,7 @@ pub struct IronCalc {
     reads: DependencyGraph,
     /// For each sheet, the rows that `SUBTOTAL` ignores.
     skipped: Vec<SkippedRows>,
-    /// True if circular references are iterated until they converge.
+    /// True if circular references are calculated iteratively until they converge.
     iterates: bool,
     /// True if any cell is an [`InputValue::OverLimit`]. The engine has no corresponding error, so `#NULL!`
     /// is used instead.
@@ -52,9 +52,9 @@ pub struct IronCalc {
 
 /// The shape and the references of a formula that many cells may share.
 struct SharedFormula {
-    /// True if it may return multiple values.
+    /// True if the formula may return multiple values.
     spills: bool,
-    /// True if it uses random numbers.
+    /// True if the formula uses random numbers.
     is_random: bool,
     /// The formula before rewriting, with names expanded.
     typed: Arc<Node>,
@@ -164,7 +164,8 @@ impl IronCalc {
         more
     }
 
-    /// Passes hidden rows to the engine only if a formula needs them, since it scans them all for each cell.
+    /// Passes hidden rows to the engine, but only if a formula needs them, because the engine scans the
+    /// entire list for each cell.
     fn hide_rows(&mut self) {
         let sheets = self.model.workbook.worksheets.iter_mut().zip(&self.skipped);
         for (sheet, skipped) in sheets.filter(|_| self.rewriter.reads_hidden_rows) {
@@ -432,8 +433,8 @@ fn relative_form(formula: &str, row: i32, col: i32) -> Option<Vec<u8>> {
     Some(form)
 }
 
-/// Lets the engine parse ranges with a computed end, such as `Sheet2!A1:INDEX(…)`. It treats any word after a
-/// cell and a colon as a column.
+/// Adjusts ranges with a computed endpoint, such as `Sheet2!A1:INDEX(…)`, so that the engine can parse them.
+/// The engine otherwise treats any word that follows a cell reference and a colon as a column name.
 fn with_computed_ends(formula: &str) -> Cow<'_, str> {
     let is_open = |pair: &[FormulaToken<'_>]| matches!(pair, [FormulaToken::Reference { .. }, FormulaToken::Text(text)] if text.starts_with(':'));
     let pieces = if formula.contains(':') { scan(formula).unwrap_or_default() } else { Vec::new() };

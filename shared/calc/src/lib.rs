@@ -88,7 +88,7 @@ pub trait Engine {
     /// Returns the value of a cell after the last evaluation.
     fn value(&self, sheet: usize, row: usize, col: usize) -> CalcValue;
 
-    /// Returns a formula result's rows and columns: 1 by 1 unless it spills.
+    /// Returns the number of rows and columns in a formula's result. This is 1 by 1 unless the result spills.
     fn extent(&self, sheet: usize, row: usize, col: usize) -> (usize, usize);
 }
 

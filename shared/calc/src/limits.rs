@@ -1,8 +1,8 @@
 //! Finds the formula that uses too much time or memory, so that the remaining formulas can still be
 //! evaluated.
 //!
-//! A crashed engine reports nothing, so formulas are tried one by one in dependency order until it crashes
-//! again. That formula and its copies are then excluded.
+//! The engine cannot report which formula made it crash, so formulas are evaluated one by one in dependency
+//! order until the crash recurs. The offending formula and its copies are then excluded.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

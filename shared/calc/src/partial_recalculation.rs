@@ -25,9 +25,9 @@ pub(super) struct PartialRecalculation {
 }
 
 impl PartialRecalculation {
-    /// Replaces a model's cells with the subset needed to evaluate these formulas. `typed` returns a sheet's
-    /// shared formula as it was before rewriting. Returns `None` without changing anything if a full
-    /// recalculation is needed.
+    /// Replaces a model's cells with the subset needed to evaluate these formulas. The `typed` callback
+    /// returns the original form of a sheet's shared formula, before rewriting. If a full recalculation is
+    /// needed, this returns `None` and leaves the model unchanged.
     pub(super) fn enter<'f>(
         model: &mut Model<'_>,
         formulas: &BTreeSet<Address>,

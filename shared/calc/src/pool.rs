@@ -24,7 +24,7 @@ static POOL: Mutex<Pool> = Mutex::new(Pool { resting: VecDeque::new(), busy: 0 }
 static FREED: Condvar = Condvar::new();
 
 struct Pool {
-    /// Most recently used last.
+    /// Idle processes, ordered from least to most recently used.
     resting: VecDeque<IdleProcess>,
     busy: usize,
 }
@@ -35,7 +35,7 @@ struct IdleProcess {
     process: EngineProcess,
 }
 
-/// A workbook's handle to the pool. Dropping it kills its idle process.
+/// A workbook's handle to the pool. Dropping the handle kills the workbook's idle process.
 pub(crate) struct PoolClient {
     id: u64,
     program: Program,
@@ -82,7 +82,7 @@ impl PoolClient {
         Ok(done)
     }
 
-    /// Kills the process that holds this workbook.
+    /// Kills the process that has this workbook loaded.
     pub(crate) fn kill_process(&self) {
         let own = POOL.lock().remove(self.id);
         drop(own);

@@ -1,12 +1,12 @@
 //! Runs the engine in a separate process, with limited memory and time.
 //!
-//! A formula is a small program, and anyone who can edit a sheet can write one. `=A1&A1` over a chain of 60
-//! cells needs 2⁶⁰ characters. A range times its transpose can need 4 × 10¹⁰ numbers, and a recursive LAMBDA
-//! the entire stack.
+//! A formula is a small program, and anyone who can edit a sheet can write one. Chaining `=A1&A1` across 60
+//! cells produces 2⁶⁰ characters. Multiplying a range by its transpose can produce 4 × 10¹⁰ numbers, and a
+//! recursive LAMBDA can overflow the stack.
 //!
-//! No engine detects this in advance or can be interrupted, and running out of memory or stack aborts the
-//! process. The engine therefore runs in its own process: the same binary, started with [`FLAG`]. It exits if
-//! it exceeds a limit or its parent is gone.
+//! Formula engines cannot detect these cases in advance and cannot be interrupted, and running out of memory
+//! or stack space aborts the process. The engine therefore runs in a subprocess, which is the same binary
+//! started with [`FLAG`]. The subprocess exits if it exceeds a limit or if its parent exits.
 
 use std::io::{Error, ErrorKind, Read, Result, Write};
 use std::path::PathBuf;
@@ -23,10 +23,11 @@ use shared::limits::{CALCULATED_CELLS_MAX, CALCULATION_MEMORY_BYTES_MAX, CALCULA
 use super::evaluator::{CalcBatch, CalcOutcome, Evaluator};
 use super::{STACK_BYTES, wire};
 
-/// Flag that starts a binary as an evaluator. Two limits follow: bytes of memory and seconds per calculation.
+/// The command-line flag that starts a binary in evaluator mode. It takes two arguments: the memory limit in
+/// bytes and the time limit per calculation in seconds.
 pub const FLAG: &str = "--evaluator";
 
-/// Exit code after a calculation that took too long or returned too much.
+/// The exit code used when a calculation takes too long or returns too much data.
 const EXIT_LIMIT: u8 = 3;
 
 /// Number of times that CPU usage is checked within the time limit.
@@ -36,7 +37,8 @@ const LOOKS: u32 = 20;
 /// CPU core.
 const WAITS_MAX: u32 = 6 * LOOKS;
 
-/// Maximum message size in bytes, in either direction. Must fit a whole document with its formulas.
+/// Maximum message size in bytes, in either direction. Must be large enough for a whole document, including
+/// its formulas.
 const FRAME_BYTES_MAX: u32 = 1 << 30;
 
 const _: () = assert!(CALCULATED_CELLS_MAX * 24 < FRAME_BYTES_MAX as usize);
@@ -71,9 +73,9 @@ impl Program {
     }
 }
 
-/// Runs this process as an evaluator if it was started as one, and returns its exit code. Binaries that
-/// display spreadsheets must call this first in main. Those that do not, such as tests and benchmarks,
-/// calculate in-process without limits.
+/// If this process was started in evaluator mode, runs the evaluator and returns its exit code. Binaries that
+/// display spreadsheets must call this at the start of main. Binaries that do not call it, such as tests and
+/// benchmarks, calculate in-process without limits.
 pub fn serve_if_requested() -> Option<ExitCode> {
     // Use this path rather than the binary's name, because an update may replace the file while it runs.
     let _ = PROGRAM.set(Program::new("/proc/self/exe".into()));
@@ -190,7 +192,7 @@ impl EngineProcess {
         EngineProcess::start_as(FLAG, program)
     }
 
-    /// Starts the process in the mode for this flag; see [`serve_as`].
+    /// Starts the process in the mode selected by the given flag. See [`serve_as`].
     ///
     /// # Errors
     ///

@@ -1,8 +1,8 @@
 //! Evaluates one formula at a time while the others are frozen as constants with their last values.
 //!
 //! The engine can only compute a whole workbook. However, it skips sheets that appear to have no formulas,
-//! yet still evaluates a formula there when another reads it. All sheets are therefore made to look
-//! formula-free, and one formula on a separate sheet reads the target cell.
+//! and evaluates a formula on such a sheet only when another formula reads it. All sheets are therefore made
+//! to look formula-free, and one formula on a separate sheet reads the target cell.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use super::partial_recalculation::{cell, constant, is_circular};
 /// Maximum iterations for circular references.
 const ITERATIONS_MAX: usize = 200;
 
-/// Relative change per iteration at which a number counts as converged.
+/// A number is considered to have converged when its relative change per iteration is within this tolerance.
 const TOLERANCE: f64 = 1e-12;
 
 /// Holds a model's original cells while they are temporarily replaced by constants. The model's
@@ -104,8 +104,8 @@ impl StepwiseEvaluation {
     }
 }
 
-/// Solves circular references by iterating from 0 until they converge. `evaluate` then computes the other
-/// formulas. If they do not converge, they keep their errors.
+/// Solves circular references by iterating from 0 until they converge. `evaluate` then computes the remaining
+/// formulas. Circular formulas that do not converge keep their error values.
 pub(super) fn iterate(model: &mut Model<'_>, evaluate: impl Fn(&mut Model<'_>)) {
     let with_cell = |at| Some((at, cell(model, at)?.into_owned()));
     let mut circle: Vec<(Address, Cell)> =
@@ -170,7 +170,7 @@ pub(super) fn formulas<'m>(model: &'m Model<'_>) -> impl Iterator<Item = Address
     })
 }
 
-/// Returns the cells that a formula's result fills, starting with its own.
+/// Returns the cells that a formula's result occupies, starting with the formula's own cell.
 fn result_cells(formula: &Cell, (sheet, row, col): Address) -> impl Iterator<Item = Address> + use<> {
     let (width, height) = if let Cell::ArrayFormula { r, .. } = formula { *r } else { (1, 1) };
     (row..row + height.max(1))

@@ -1,6 +1,6 @@
-//! Rows that `SUBTOTAL` ignores: those excluded by the shared filter and, for functions 101 and up, hidden
-//! ones. `AGGREGATE` optionally does the same. The engine is unaware of these rows, so it is given only the
-//! rest of each range: `SUBTOTAL(9,B2:B9)` becomes `SUBTOTAL(9,B2:B4,B7:B9)`.
+//! `SUBTOTAL` ignores rows excluded by the shared filter and, for function numbers 101 and up, hidden rows.
+//! `AGGREGATE` optionally does the same. The engine has no information about these rows, so they are removed
+//! from each range beforehand: `SUBTOTAL(9,B2:B9)` becomes `SUBTOTAL(9,B2:B4,B7:B9)`.
 //!
 //! Personal filters are ignored, because all users see the same values. For an `OFFSET` range, the hidden
 //! rows are passed to the engine. Other computed ranges and named ranges keep all rows.
@@ -17,7 +17,7 @@ use super::input::sheet_index_of;
 /// An empty range, for a subtotal whose rows are all excluded.
 const EMPTY: &str = "RustiDocs_sheets!XFD1:XFD1";
 
-/// A sheet's rows that `SUBTOTAL` ignores, as sorted runs.
+/// The rows in a sheet that `SUBTOTAL` ignores, stored as sorted ranges.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct SkippedRows {
     /// Rows excluded by the shared filter.
@@ -93,8 +93,8 @@ pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[SkippedRows
     Some(out)
 }
 
-/// Tracks parentheses in a formula fragment. `open` holds the result of [`skips_hidden_rows`] for each open
-/// one.
+/// Tracks parentheses in a formula fragment. `open` stores the result of [`skips_hidden_rows`] for each
+/// unclosed parenthesis.
 fn track_parentheses(text: &str, open: &mut Vec<Option<bool>>) {
     let mut quote = None;
     for (at, letter) in text.char_indices() {
@@ -128,7 +128,7 @@ fn skips_hidden_rows(function: &str, arguments: &str) -> Option<bool> {
     }
 }
 
-/// Writes the parts of a range outside these rows.
+/// Writes the subranges that remain after the given rows are removed from a range.
 fn push_remaining_ranges(out: &mut String, sheet: Option<&str>, range: CellRange, rows: &[Range<u32>]) {
     let (mut next, end) = (range.first_row, range.last_row + 1);
     let mut is_first = true;
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_are_excluded_only_from_subtotal_ranges() {
+    fn hidden_and_filtered_rows_are_excluded_only_from_subtotals() {
         let skipped = [
             SkippedRows { filtered: runs([2, 4, 5].into_iter()), hidden: runs([0, 2, 4, 5].into_iter()) },
             SkippedRows { filtered: runs(0..9), hidden: runs(0..9) },

@@ -140,7 +140,7 @@ fn values_are_recalculated_when_dependencies_change() {
 }
 
 #[test]
-fn text_reference_resolves_its_sheet_name() {
+fn indirect_function_resolves_sheet_names() {
     let mut fixture = Fixture::new();
     let (january, edit) = fixture.document.add_sheet(Some("Jan's 2024")).unwrap();
     fixture.apply_edit(edit);
@@ -174,7 +174,7 @@ fn named_functions_are_rewritten_like_other_formulas() {
 }
 
 #[test]
-fn rewritten_formulas_track_cells_and_keep_their_source() {
+fn rewritten_formulas_recalculate_and_keep_their_original_text() {
     let mut fixture = Fixture::new();
     for (n, typed) in ["apple", "pear", "", "apple"].iter().enumerate() {
         fixture.put(FIRST_SHEET, &format!("A{}", n + 1), typed);
@@ -189,7 +189,7 @@ fn rewritten_formulas_track_cells_and_keep_their_source() {
 }
 
 #[test]
-fn cancellation_error_is_rounded_to_zero() {
+fn floating_point_cancellation_error_is_rounded_to_zero() {
     let mut fixture = Fixture::new();
     for (cell, typed) in [
         ("A1", "1234.56"),
@@ -294,7 +294,7 @@ fn export_includes_spilled_cells() {
 }
 
 #[test]
-fn hostile_stored_formulas_do_not_crash_the_process() {
+fn malicious_stored_formulas_do_not_crash_the_process() {
     let mut fixture = Fixture::new();
     let deep =
         |open: &str, close: &str, times: usize| format!("={}1{}", open.repeat(times), close.repeat(times));
@@ -355,7 +355,7 @@ fn subtotal_includes_only_rows_visible_to_everyone() {
 }
 
 #[test]
-fn evaluates_long_chains_and_spills() {
+fn evaluates_long_dependency_chains_and_spilled_arrays() {
     let mut fixture = Fixture::new();
     let typed: Vec<(Position, String)> = (0..20_000)
         .map(|row| (Position { row, col: 0 }, if row == 0 { "1".into() } else { format!("=A{row}+1") }))

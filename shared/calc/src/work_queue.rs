@@ -1,7 +1,7 @@
 //! Changes that are waiting to be calculated.
 //!
-//! Changes are coalesced: a new workbook replaces all earlier changes, and the last edit to a cell wins. They
-//! are kept separate only at a checkpoint that a caller still holds.
+//! Changes are coalesced: a new workbook replaces all earlier changes, and the last edit to a cell wins.
+//! However, changes are never merged across a checkpoint that is still in use.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock, Weak};
@@ -14,16 +14,16 @@ use super::value::Values;
 /// Edits by sheet, row and column.
 pub(crate) type Edits = BTreeMap<(SheetId, usize, usize), InputValue>;
 
-/// Receives the values of a checkpoint.
+/// Receives the values calculated at a checkpoint.
 pub(crate) type Slot = OnceLock<Arc<Values>>;
 
 /// The input of one calculation.
 #[derive(Default)]
 pub(crate) struct CalcWorkItem {
-    /// A workbook that replaces everything before it. It shares its cells with the caller's copy.
+    /// A workbook that supersedes all earlier changes. It shares its cells with the caller's copy.
     pub(crate) load: Option<Workbook>,
     pub(crate) edits: Edits,
-    /// Number of workbooks and edits submitted so far, including these.
+    /// Number of workbooks and edits submitted so far, including those in this work item.
     pub(crate) generation: u64,
     pub(crate) checkpoint: Weak<Slot>,
 }

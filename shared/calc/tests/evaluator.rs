@@ -74,14 +74,14 @@ fn exponential_string_growth_hits_the_limit() {
 }
 
 #[test]
-fn huge_strings_from_functions_hit_the_limit() {
+fn functions_that_return_huge_strings_exceed_the_limit() {
     assert_hits_limit("SUBSTITUTE", &[r#"=SUBSTITUTE(REPT("x",32000),"x",REPT("y",32000))"#.to_owned()]);
     assert_hits_limit("BASE", &["=BASE(1,2,1E9)".to_owned()]);
     assert_hits_limit("REDUCE", &[r#"=REDUCE("x",SEQUENCE(60),LAMBDA(a,b,a&a))"#.to_owned()]);
 }
 
 #[test]
-fn whole_sheet_arrays_hit_the_limit() {
+fn arrays_spanning_the_entire_sheet_exceed_the_limit() {
     assert_hits_limit("EXPAND", &["=EXPAND(1,1000000,16000,0)".to_owned()]);
     assert_hits_limit("a range and a number", &["=C2:ALL200000+1".to_owned()]);
     assert_hits_limit("a range and itself turned", &["=TRANSPOSE(B1:B200000)*B1:B200000".to_owned()]);
@@ -178,7 +178,7 @@ fn count_processes(argument: u64) -> usize {
 }
 
 #[test]
-fn checkpoints_exclude_later_edits() {
+fn checkpoint_values_are_unaffected_by_later_edits() {
     let mut fixture = Fixture::with_program(limited_program());
     fixture.fill_column(1, &["=A1*2".to_owned()]);
     let checkpoints = [1, 2, 3].map(|number| {

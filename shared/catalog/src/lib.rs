@@ -24,7 +24,7 @@ pub fn comment_keys(id: &DocumentId) -> [String; 2] {
     ["comments", "comments:done"].map(|name| format!("{}:{name}", id.snapshot_key()))
 }
 
-/// A cluster's documents. The caller validates title and name lengths.
+/// The catalog of documents in a cluster. The caller must validate the length of titles and names.
 #[derive(Debug, Clone)]
 pub struct Catalog {
     client: Client,
@@ -150,7 +150,8 @@ impl Catalog {
         Ok(ids.iter().filter_map(|id| id.as_str()?.parse().ok()).collect())
     }
 
-    /// Reads the metadata of any of these documents that exist or are [damaged](Meta::damaged).
+    /// Reads the metadata of the given documents, skipping any that do not exist. [Damaged](Meta::damaged)
+    /// documents are included.
     ///
     /// # Errors
     ///
@@ -197,7 +198,7 @@ impl Catalog {
         Err(ClientError::Deadline("too many concurrent writes to this document".into()))
     }
 
-    /// Renames a document. This counts as a change, so it moves to the top of its list.
+    /// Renames a document. Renaming counts as a modification, so the document moves to the top of the list.
     ///
     /// # Errors
     ///
@@ -257,7 +258,8 @@ impl Catalog {
         Ok(())
     }
 
-    /// Notifies apps that the metadata or the comments of a document have changed. Lists depend on both.
+    /// Notifies apps that a document's metadata or comments have changed. Either change can also affect
+    /// document lists.
     pub fn notify(&self, id: &DocumentId, workspace: &str) {
         ChangeTopic::Document(id).publish(&self.client);
         ChangeTopic::List(workspace).publish(&self.client);
@@ -294,8 +296,8 @@ impl Catalog {
     }
 }
 
-/// Commands that set every missing field, `created` first. If two callers create a document at the same
-/// time, one of them sets all fields.
+/// Returns the commands that set every missing field, starting with `created`. If two callers create a
+/// document at the same time, all fields come from the same caller.
 pub fn set_missing(meta: &Meta) -> Vec<Command> {
     let fields = [
         ("created", meta.created.to_string()),

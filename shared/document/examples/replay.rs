@@ -17,8 +17,8 @@
 //! - `snapshot`: takes snapshots.
 //! - `crowd`: the most expensive update that the guard accepts.
 //!
-//! It prints timings. On a busy machine, comparing two steps under `perf stat -e instructions:u` is more
-//! accurate.
+//! The benchmark prints timings. On a busy machine, it is more accurate to compare two steps with
+//! `perf stat -e instructions:u`.
 
 use std::io::Read as _;
 use std::time::Instant;
@@ -27,7 +27,7 @@ use rustidocs_document::{Document, DocumentKind, TextDocument};
 use yrs::updates::decoder::Decode;
 use yrs::{Text, Transact};
 
-/// Number of rounds for steps that consist of one call.
+/// Number of iterations for benchmark steps that consist of a single call.
 const ROUNDS: usize = 20;
 
 #[derive(serde::Deserialize)]
@@ -124,8 +124,8 @@ fn status(name: &str) -> String {
     line.trim().trim_end_matches(" kB").to_owned()
 }
 
-/// Returns the updates of an unmodified yrs client that types the trace several times, each time at the
-/// start.
+/// Returns the updates produced by an unmodified yrs client that replays the trace several times, each time
+/// at the start of the document.
 fn edits(trace: &Trace, times: usize) -> Vec<Vec<u8>> {
     let doc = yrs::Doc::with_client_id(1);
     let content = doc.get_or_insert_text("content");

@@ -8,7 +8,8 @@ use utoipa::ToSchema;
 pub struct ClusterReport {
     /// The machines, sorted by name.
     pub machines: Vec<MachineReport>,
-    /// Why losing a machine would cause an outage. `None` if the cluster survives losing any one.
+    /// The reason that losing a machine would cause an outage. `None` if the cluster can survive the loss of
+    /// any single machine.
     pub risk: Option<String>,
     /// Time of the last complete backup in Unix milliseconds.
     pub last_backup: Option<u64>,
@@ -32,6 +33,6 @@ pub struct MachineReport {
 pub struct ReplicaReport {
     /// The machine that hosts this replica's primary.
     pub of: String,
-    /// Replication lag in bytes. `None` if it is not currently replicating.
+    /// Replication lag in bytes. `None` if the replica is not currently replicating.
     pub lag_bytes: Option<u64>,
 }

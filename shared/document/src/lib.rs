@@ -20,8 +20,8 @@
 //! - [`guard`]: validation in front of the merge engine: [`Document`], [`rebuild`].
 //! - [`text`]: text documents, with visible text, undo, and anchors that follow the surrounding characters.
 //! - [`rich`]: Tiptap, BlockNote and Lexical documents as ProseMirror JSON, HTML and Markdown.
-//! - [`users`]: user names, colors, carets and permissions. [`catalog`]: the document list.
-//!   [`cluster`]: the machines that keep them.
+//! - [`users`]: user names, colors, carets and permissions. [`catalog`]: the document list. [`cluster`]: the
+//!   machines that store the documents.
 //! - [`undo`]: per-author undo. [`history`]: attribution, restore and revert.
 //! - [`roots`]: root type names. [`other_roots`]: data outside the text or sheets.
 //!

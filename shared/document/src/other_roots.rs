@@ -29,7 +29,7 @@ pub struct OtherRoots {
     pub has_own_content: bool,
 }
 
-/// A root type that holds additional data.
+/// A root type that contains additional data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 pub struct OtherRoot {
     /// The root's name, truncated to [`ROOT_NAME_CHARS_MAX`] characters, with control characters removed.
@@ -120,7 +120,7 @@ fn content(block: &UpdateBlock<'_>) -> ItemContent {
     if let BlockKind::Item { content, .. } = block.kind { content } else { ItemContent::Deleted }
 }
 
-/// Sanitizes a name for display. Anyone with write access can choose it.
+/// Sanitizes a name for display. Names are untrusted, because anyone with write access can set them.
 fn display_name(name: &str) -> String {
     let changes_direction = |letter| matches!(letter, '\u{2028}'..='\u{202E}' | '\u{2066}'..='\u{2069}');
     let mut letters = name.chars().filter(|letter| !letter.is_control() && !changes_direction(*letter));

@@ -86,7 +86,7 @@ fn lists_and_removes_extra_data_in_a_text_document() {
 }
 
 #[test]
-fn title_and_basic_formatting_are_not_extra_data() {
+fn title_and_basic_formatting_do_not_count_as_extra_data() {
     let usual = build_update(2, |txn| {
         txn.get_or_insert_map(META).insert(txn, "title", "Plan");
         let content = txn.get_or_insert_text(CONTENT);
@@ -98,7 +98,7 @@ fn title_and_basic_formatting_are_not_extra_data() {
 }
 
 #[test]
-fn listing_is_truncated_but_all_roots_are_removed() {
+fn all_root_types_are_removed_even_if_the_listing_is_truncated() {
     let long = format!("\u{202E}a\n{}", "n".repeat(1_000));
     let many = build_update(2, |txn| {
         txn.get_or_insert_text(long.as_str()).push(txn, "x");
@@ -113,7 +113,7 @@ fn listing_is_truncated_but_all_roots_are_removed() {
 }
 
 #[test]
-fn removes_one_root_from_third_party_document() {
+fn removes_a_single_root_type_from_a_third_party_document() {
     let page = build_update(2, |txn| {
         txn.get_or_insert_array(CONTENT).push_back(txn, "a card");
         txn.get_or_insert_text("junk").push(txn, "x");
@@ -125,7 +125,7 @@ fn removes_one_root_from_third_party_document() {
 }
 
 #[test]
-fn spreadsheet_rejects_extra_roots() {
+fn spreadsheet_rejects_extra_root_types() {
     let updates = [
         ("junk", build_update(2, |txn| _ = txn.get_or_insert_map("junk").insert(txn, "key", 1))),
         (SHEETS, build_update(3, |txn| _ = txn.get_or_insert_array(SHEETS).push_back(txn, 1))),

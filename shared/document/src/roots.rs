@@ -1,4 +1,4 @@
-//! Names of a document's root types, visible to all Yjs clients.
+//! Names of a document's root types. These names are visible to all Yjs clients.
 
 /// Document metadata.
 pub const META: &str = "meta";
@@ -12,7 +12,7 @@ pub const NAMES: &str = "names";
 pub const NOTES: &str = "notes";
 /// A spreadsheet's drop-down lists of allowed cell values.
 pub const VALIDATIONS: &str = "choices";
-/// Records who entered each value in a spreadsheet. Conflicts are derived from it.
+/// Records who entered each value in a spreadsheet. Used to detect conflicts.
 pub const CELL_WRITES: &str = "cellWrites";
 /// Spreadsheet conflicts that users have resolved.
 pub const RESOLVED_CONFLICTS: &str = "resolvedConflicts";

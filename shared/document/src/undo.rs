@@ -41,7 +41,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// The direction that reverses this one.
+    /// Returns the opposite direction.
     pub fn opposite(self) -> Direction {
         if self == Direction::Undo { Direction::Redo } else { Direction::Undo }
     }

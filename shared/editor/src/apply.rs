@@ -20,7 +20,7 @@ use crate::reference::SheetScope;
 use crate::tables;
 use crate::user::EditorUser;
 
-/// Executes a user's command. `values` holds the document's formula results, which must be up to date if
+/// Executes a user's command. `values` contains the document's formula results, which must be up to date if
 /// [`Operation::needs_values`] is true.
 ///
 /// # Errors

@@ -62,13 +62,13 @@ pub enum Operation {
     Merge { range: RangeRef },
     /// Unmerges all merged cells that overlap a range.
     Unmerge { range: RangeRef },
-    /// Adds a conditional format. `values` are the test's thresholds, as typed.
+    /// Adds a conditional format. `values` contains the thresholds for the condition, as the user typed them.
     AddRule { range: RangeRef, test: Test, values: Vec<String>, style: Box<Style> },
     /// Removes the conditional format with this id.
     RemoveRule { rule: String },
     /// Fills a range with copies of its first row or column.
     Fill { range: RangeRef, axis: Axis },
-    /// Inserts rows or columns before the range. The number inserted equals the number the range spans.
+    /// Inserts as many rows or columns as the range spans, immediately before the range.
     Insert { range: RangeRef, axis: Axis },
     /// Deletes the rows or columns of a range.
     Delete { range: RangeRef, axis: Axis },
@@ -134,7 +134,7 @@ pub enum Operation {
     },
     /// Deletes the chart with this id.
     DeleteChart { chart: String },
-    /// Resolves the conflicts with these ids by keeping one side.
+    /// Resolves the conflicts with the given ids by keeping one of the conflicting versions.
     ResolveConflicts { conflicts: Vec<String>, keep: ConflictSide },
     /// Undoes the user's last command.
     Undo,
@@ -194,7 +194,8 @@ impl Operation {
         }
     }
 
-    /// Returns true if the outcome depends on formula results, which the caller must wait for.
+    /// Returns true if the outcome depends on formula results, in which case the caller must wait for
+    /// recalculation to finish.
     pub fn needs_values(&self) -> bool {
         !self.is_edit() || matches!(self, Operation::Table(TableOperation::Sort { .. }))
     }

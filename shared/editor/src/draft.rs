@@ -20,7 +20,7 @@ pub struct Draft {
 #[derive(Debug)]
 struct Prefix {
     stored: String,
-    /// Number of parentheses that the user has left open. The stored form closes them automatically.
+    /// Number of unclosed parentheses. They are closed automatically in the stored formula.
     open: usize,
     /// An unterminated quoted string.
     quote: String,

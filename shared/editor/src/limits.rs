@@ -28,8 +28,7 @@ const OWN_FILTER_BYTES_MAX: usize = 4 * FILTER_BYTES_MAX;
 pub enum CommandLimits {
     /// A single-user process, such as the desktop app. Only the workbook limits apply.
     Alone,
-    /// A multi-user process, such as the service, where memory is shared and a running command blocks other
-    /// users.
+    /// A multi-user process, such as the service. Memory is shared, and a running command blocks other users.
     Shared,
 }
 
@@ -156,8 +155,8 @@ fn check_copy(
     Ok(())
 }
 
-/// Rejects a paste that fills too many cells. The selection is tiled with copies, but entire rows and columns
-/// are only filled to the size of the clipboard.
+/// Rejects a paste that would fill too many cells. The clipboard content is repeated to fill the selection,
+/// except that entire rows and columns are only filled up to the size of that content.
 fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), CommandRejection> {
     let TableSize { rows, cols, cells } = TableSize::from_text(text).with_html(html.unwrap_or_default());
     let (down, across) = (into.last_row + 1 == Axis::Row.count(), into.last_col + 1 == Axis::Col.count());
@@ -170,7 +169,7 @@ fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), Co
     check(filled.max(cells) <= SHEET_ACTION_CELLS_MAX)
 }
 
-/// Rejects a fill with too many cells or too much text.
+/// Rejects a fill operation that would write too many cells or too much text.
 fn check_fill(sheet: &Sheet, from: CellRange, into: CellRange) -> Result<(), CommandRejection> {
     let (row, col) = sheet.used_extent();
     let [from, into] = [from, into].map(|range| clamp_to_used(range, Position { row, col }));
@@ -186,7 +185,7 @@ fn check_fill(sheet: &Sheet, from: CellRange, into: CellRange) -> Result<(), Com
     check(bytes.saturating_mul(copies) <= MADE_BYTES_MAX)
 }
 
-/// Rejects a replacement so long that a cell with many matches would exhaust memory.
+/// Rejects replacement text that is long enough to exhaust memory if a cell contains many matches.
 fn check_replacement(text: &str, with: &str) -> Result<(), CommandRejection> {
     let bytes = (CELL_TEXT_BYTES_MAX / text.len().max(1)).saturating_mul(with.len());
     check(bytes <= MADE_BYTES_MAX)
@@ -230,7 +229,7 @@ impl TableSize {
         }
     }
 
-    /// Also counts HTML tags, since HTML tables are pasted when present.
+    /// Extends the estimate by counting HTML tags, since an HTML table takes precedence when pasting.
     fn with_html(self, html: &str) -> TableSize {
         let count =
             |name: &[u8]| html.as_bytes().windows(3).filter(|tag| tag.eq_ignore_ascii_case(name)).count();
@@ -264,7 +263,8 @@ fn after_field(text: &str) -> &str {
     &text[at..]
 }
 
-/// Returns the used part of a range. Entire rows and columns end at the last non-empty cell.
+/// Returns the part of a range that is in use. A range of entire rows or columns is truncated at the last
+/// non-empty cell.
 pub fn clamp_to_used(range: CellRange, used: Position) -> CellRange {
     let last = |first: usize, last: usize, axis: Axis, used: usize| {
         if last + 1 == axis.count() { used.max(first + 1) - 1 } else { last }

@@ -46,7 +46,7 @@ pub enum PriceListKind {
     Plain,
     /// A table with share-of-total and running-total columns, and a grand total next to the table.
     Table,
-    /// A table of values only.
+    /// A table that contains values but no formulas.
     TableWithoutFormulas,
 }
 
@@ -117,7 +117,7 @@ impl ListEditor {
         requests.into_iter().for_each(|request| _ = self.run(request).unwrap());
     }
 
-    /// Returns true once everything from [`Self::create_list`] has arrived.
+    /// Returns true once all updates from [`Self::create_list`] have been received.
     pub fn has_list(&self) -> bool {
         self.document.workbook().sheets().len() > 1
     }
@@ -258,9 +258,9 @@ impl ListEditor {
 
 /// Checks that a fully synced replica contains the expected result of the users' edits.
 ///
-/// If a user reorders rows and then deletes a row, both concurrently with another user's edit, the deleted
-/// label may not be the one next to the record. This must be reported as a conflict. Set `is_conflict_free`
-/// for runs in which this does not happen.
+/// If a user reorders rows and then deletes a row while another user is editing concurrently, the wrong label
+/// may be deleted along with the record. This must be reported as a conflict. Set `is_conflict_free` for runs
+/// in which this does not happen.
 pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free: bool) {
     let (view, list, conflicts) =
         (View(document), editors[0].list, document.conflicts(&Default::default()).conflicts);

@@ -9,9 +9,9 @@ pub struct CommandOutcome {
     pub edit: SheetEdit,
     /// The cells to select next, in the command's sheet.
     pub selection: Option<Selection>,
-    /// Notices for the user. Front ends supply the wording.
+    /// Notices for the user. The front end provides the message text.
     pub notices: Vec<CommandNotice>,
-    /// After a copy, the content for the system clipboard.
+    /// The content to put on the system clipboard after a copy command.
     pub copied: Option<ClipboardContent>,
     /// The pages to print, if requested.
     pub pages: Option<Vec<rustidocs_calc::view::print::PrintedPage>>,
@@ -34,7 +34,7 @@ pub enum CommandNotice {
     /// Undo or redo was only partly applied, because other users have since edited some of the affected
     /// content.
     Partial,
-    /// A merge cleared this many cells.
+    /// Merging cleared the contents of some cells. Contains the number of cells cleared.
     Emptied(usize),
     /// The value was entered even though it is not in the cell's drop-down list.
     Unlisted,
@@ -95,7 +95,7 @@ pub enum CommandRejection {
     /// number of matches.
     #[error("the text was found {0} times: use a more specific search, or set \"all\": true")]
     Ambiguous(usize),
-    /// The command specifies no text location, or more than one.
+    /// The command does not specify exactly one location in the text.
     #[error("specify exactly one location: {0}")]
     NoPlace(&'static str),
     /// The document was created by a rich-text editor or another application, so inserted plain text would

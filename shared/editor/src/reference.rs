@@ -119,7 +119,7 @@ impl<'w> SheetScope<'w> {
         }
     }
 
-    /// Returns the key of a cell whose row or column was deleted.
+    /// Returns the key for a cell in a deleted row or column.
     pub(crate) fn deleted_cell(&self, cell: &CellRef) -> Option<CellKey> {
         let CellRef::Indices([Index::Id(row), Index::Id(col)]) = cell else { return None };
         let key =
@@ -164,7 +164,7 @@ impl From<CellRange> for RangeRef {
     }
 }
 
-/// Converts a span of rows or columns to the range that covers the first cell of each.
+/// Converts a span of rows or columns to a range that covers the first cell of each row or column.
 impl From<DimensionRange> for RangeRef {
     fn from(DimensionRange { axis, at, count }: DimensionRange) -> RangeRef {
         let [active, extent] = [at, at + count.saturating_sub(1)].map(|at| match axis {

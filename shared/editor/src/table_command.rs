@@ -18,8 +18,8 @@ use crate::reference::{Index, RangeRef};
 #[serde(tag = "what", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TableOperation {
-    /// Sorts a table's rows. If `header` is true, the first row stays in place. If it is omitted, the header
-    /// row is detected automatically.
+    /// Sorts a table's rows. If `header` is true, the first row stays in place. If `header` is omitted, the
+    /// header row is detected automatically.
     Sort {
         range: RangeRef,
         by: Vec<SortBy>,
@@ -35,7 +35,7 @@ pub enum TableOperation {
         #[serde(default)]
         everybody: bool,
     },
-    /// Reapplies the filter, including to new and changed rows.
+    /// Reapplies the filter to all rows, including new and changed ones.
     Again,
     /// Clears all filter conditions.
     ShowAll,
@@ -51,7 +51,7 @@ pub enum TableOperation {
         #[serde(default)]
         copies: bool,
     },
-    /// Inserts rows or columns after the range. The number inserted equals the number the range spans.
+    /// Inserts as many rows or columns as the range spans, immediately after the range.
     InsertAfter { range: RangeRef, axis: Axis },
     /// Moves a range's rows or columns to just before `to`. If `to` is omitted, moves them forward by one
     /// position, or backward if `back` is set.
@@ -63,7 +63,7 @@ pub enum TableOperation {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         back: bool,
     },
-    /// Freezes the first rows or columns. 0 unfreezes them.
+    /// Freezes the given number of leading rows or columns. A count of 0 unfreezes them.
     Freeze { axis: Axis, count: usize },
     /// Changes the grouping of a range's rows or columns.
     Outline { range: RangeRef, axis: Axis, change: OutlineChange },
@@ -82,7 +82,7 @@ pub struct SortBy {
     pub down: bool,
 }
 
-/// A filter condition, with its thresholds as typed.
+/// A filter condition, with its thresholds exactly as the user typed them.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "the variants mirror `Condition`")]

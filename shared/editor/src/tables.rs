@@ -124,7 +124,7 @@ fn sort(
     Ok(SheetAction::Sort(data, values.sorted_rows(scope.sheet, data, &keys)))
 }
 
-/// Changes the filter the user sees. `own` holds their current personal filters.
+/// Changes the filter that the user sees. `own` contains the user's current personal filters.
 fn filter(
     document: &mut SheetDocument,
     values: &Values,
@@ -148,7 +148,8 @@ fn filter(
     Ok(CommandOutcome { is_filtered_anew: true, ..outcome.unwrap_or_default() })
 }
 
-/// Returns the selection after its rows or columns have moved to before `to`.
+/// Returns the new selection after the selected rows or columns have been moved to the position just before
+/// `to`.
 fn selection_after_move(selection: Selection, lines: DimensionRange, to: usize) -> Selection {
     let place = |at: usize| at - lines.at + lines.start_after_move(to);
     let place = |at: Position| match lines.axis {

@@ -67,8 +67,8 @@ pub struct TextOutcome {
 ///
 /// # Errors
 ///
-/// The command is for a different kind of text, the target is missing or ambiguous, or the result would be
-/// too long. Nothing is changed.
+/// Fails if the command does not apply to this kind of document, the target is missing or ambiguous, or the
+/// result would be too long. The document is left unchanged.
 pub fn apply_to_text(
     document: &mut TextDocument,
     command: TextCommand,
@@ -116,7 +116,7 @@ pub fn apply_to_text(
 ///
 /// # Errors
 ///
-/// The document belongs to a rich-text editor or another application, or is broken.
+/// Fails if the document belongs to a rich-text editor or another application, or if it is broken.
 pub fn check_plain(document: &TextDocument) -> Result<(), CommandRejection> {
     match document.text_outside_content().map_err(EditError::from)? {
         Some(_) => Err(CommandRejection::NotPlainText),
@@ -138,7 +138,7 @@ impl TextTarget {
 ///
 /// # Errors
 ///
-/// The search text is empty or not found, or it occurs more than once and `all` is false.
+/// Fails if the search text is empty or not found, or if it occurs more than once and `all` is false.
 pub fn find(
     document: &TextDocument,
     wanted: &str,
@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn target_is_a_character_offset_or_a_unique_match() {
+    fn edit_position_can_be_a_character_offset_or_a_unique_text_match() {
         for (command, due) in [
             (json!({"do": "append", "text": "!\r\n"}), Ok("😀 té, té!\n")),
             (json!({"do": "insert", "at": 1, "text": "x"}), Ok("😀x té, té")),

@@ -18,13 +18,13 @@ pub struct EditorUser {
     pub name: String,
     /// The document state on which the user based the command, or `None` for the current state.
     pub seen: Option<SeenToken>,
-    /// Read-only users can only copy and use personal filters.
+    /// The user's role. Read-only users can only copy cells and use personal filters.
     pub role: AccessRole,
     /// The user's number and date input conventions.
     pub context: InputContext,
     /// Per-command limits.
     pub bounds: CommandLimits,
-    /// The selected cells. The editor moves the selection out of rows that it hides.
+    /// The selected cells. If the editor hides the selected rows, it moves the selection to a visible row.
     pub selected: Option<SelectedCells>,
     /// The user's personal filters. Other users see all rows.
     pub own_filters: PersonalFilters,

@@ -27,7 +27,7 @@ pub enum CellValue {
     Text(String),
 }
 
-/// Enters values into a range or, if none is given, into new rows after the last non-empty one.
+/// Enters values into a range. If no range is given, appends them after the last non-empty row.
 pub(crate) fn enter(
     document: &mut SheetDocument,
     values: &Values,

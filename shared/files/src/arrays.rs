@@ -17,14 +17,15 @@ const CONSTANT_CELLS_MAX: usize = 100;
 /// The array formulas of one sheet.
 #[derive(Default)]
 pub(super) struct ArrayFormulas {
-    /// Each formula's range, by anchor cell, and whether it is fixed-size (Ctrl+Shift+Enter).
+    /// Maps each formula's anchor cell to its range and a flag indicating whether the range has a fixed size
+    /// (Ctrl+Shift+Enter).
     ranges: BTreeMap<Position, (CellRange, bool)>,
     /// Number of cells in all ranges.
     cells: usize,
 }
 
 impl ArrayFormulas {
-    /// Adds a range filled by the formula in its first cell.
+    /// Records the range of an array formula. The formula itself is in the first cell of the range.
     pub(super) fn add(&mut self, range: CellRange, is_fixed: bool) -> Result<(), FileError> {
         self.cells = self.cells.saturating_add(range.cells());
         self.ranges.insert(Position { row: range.first_row, col: range.first_col }, (range, is_fixed));
@@ -72,7 +73,8 @@ impl ArrayFormulas {
     }
 }
 
-/// Returns an all-true condition with the dimensions of a range.
+/// Returns an array expression that has the same dimensions as the range, and in which every element counts
+/// as true.
 fn all_true(range: CellRange) -> String {
     // LibreOffice only supports `SEQUENCE` since 24.8.
     if range.cells() > CONSTANT_CELLS_MAX {

@@ -37,7 +37,7 @@ pub(super) fn mark(at: Position, why: &str, notes: &mut Vec<ImportedNote>, losse
     losses.add(LossKind::Formulas, 1);
 }
 
-/// Returns a formula for an error value, since our cells cannot hold errors as constants.
+/// Returns a formula that evaluates to the given error, since our cells cannot store errors as constants.
 pub(super) fn error_formula(value: &CellInput) -> Option<String> {
     match value {
         CellInput::Text(text) if ERRORS.contains(&text.as_str()) => Some(format!("={text}")),

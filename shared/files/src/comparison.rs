@@ -1,8 +1,8 @@
 //! Compares imported formulas' results with the file's cached values.
 //!
-//! Spreadsheet applications differ in many ways: ranges used as single values, names, rounding, filtered
-//! rows. A formula can silently produce a different result here. The comparison finds those cells, whatever
-//! the cause.
+//! Spreadsheet applications differ in how they handle names, rounding, filtered rows and ranges used as
+//! single values, so an imported formula can silently produce a different result. The comparison finds the
+//! affected cells regardless of the cause.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -49,7 +49,7 @@ pub(super) struct Comparison {
 enum Difference {
     /// The formula uses an unsupported function, name or syntax.
     Unknown,
-    /// The formula's result is larger than its range in the file.
+    /// The formula's result does not fit in the range recorded in the file.
     Larger,
     /// The formula evaluates to an error, but the file has a cached value.
     Error,
@@ -129,7 +129,7 @@ pub(super) fn compare(
     found
 }
 
-/// A set of lowercased workbook names.
+/// A set of defined names, in lowercase.
 struct NameSet(BTreeSet<String>);
 
 impl NameSet {
@@ -182,7 +182,7 @@ fn mark_unknown(mut input: WorkbookInput, differences: &mut BTreeMap<(usize, Pos
 /// Strategies for repairing formulas whose results do not match their cached values.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum RepairStrategy {
-    /// Truncates a result to its size in the file.
+    /// Truncates a result to the size recorded in the file.
     Cut,
     /// Adds `@` to ranges used as single values, for files that do not mark array formulas. calamine also
     /// drops parts of some references, so a formula that gives the wrong result from correct inputs is

@@ -2,8 +2,8 @@
 
 use rustidocs_sheet::{CellInput, InputContext};
 
-/// Parses `2026-02-14`, `2026-02-14T12:30:00` or `PT02H30M00S` into a number, formatted to show every
-/// component. Anything else stays text.
+/// Parses `2026-02-14`, `2026-02-14T12:30:00` or `PT02H30M00S` into a number with a format that shows every
+/// component. Any other input is kept as text.
 pub(super) fn read(text: String) -> CellInput {
     let (sign, length) = text.strip_prefix('-').map_or((1.0, &*text), |length| (-1.0, length));
     if let Some(days) = length.strip_prefix("PT").and_then(duration) {

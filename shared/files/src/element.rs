@@ -48,7 +48,8 @@ impl Element {
 }
 
 impl Package<'_> {
-    /// Visits a part's outermost elements with any of these names. A missing part is treated as empty.
+    /// Visits the outermost elements that have any of the given names in an XML part. A missing part is
+    /// treated as empty.
     pub(super) fn visit_trees(
         &mut self,
         part: &str,

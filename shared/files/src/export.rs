@@ -23,8 +23,8 @@ pub struct ExportedFile {
     pub losses: Losses,
 }
 
-/// Exports a file. `values` holds all formula results. A csv or tsv file contains one sheet: the one named
-/// `sheet`, or else the first.
+/// Exports a file. `values` contains all formula results. For csv and tsv, only the sheet specified by
+/// `sheet` is exported, defaulting to the first sheet.
 ///
 /// # Errors
 ///
@@ -66,8 +66,8 @@ fn csv(
     Ok((csv.into_bytes(), losses))
 }
 
-/// Returns each sheet's multi-cell spill ranges. They are only available from the calculation engine, so a
-/// workbook that has any is recalculated.
+/// Returns each sheet's multi-cell spill ranges. These are only available from the calculation engine, so a
+/// workbook that contains spilled values is recalculated.
 fn spill_ranges(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRange>>, FileError> {
     let spills = |sheet: &Sheet| values.cells(sheet.id()).any(|key| sheet.cell(key).is_none());
     let mut ranges: Vec<Vec<CellRange>> = vec![Vec::new(); workbook.sheets().len()];

@@ -177,7 +177,7 @@ fn ods_import_preserves_formatting() {
 }
 
 #[test]
-fn custom_table_style_colors_cells() {
+fn custom_table_style_applies_cell_colors() {
     let mut ours = budget();
     ours.create_table(FIRST_SHEET, range("A1", "D4")).unwrap();
     ours.format(FIRST_SHEET, range("B2", "B2"), &StyleChange::Fill(Some("#0000ff".into()))).unwrap();

@@ -43,8 +43,8 @@ pub struct ImportedSpreadsheet {
 ///
 /// # Errors
 ///
-/// [`FileError::Unknown`] if it is not a spreadsheet, [`FileError::Locked`] if it is encrypted,
-/// [`FileError::Damaged`] if it cannot be parsed, [`FileError::TooLarge`] if it exceeds a limit.
+/// [`FileError::Unknown`] if the file is not a spreadsheet, [`FileError::Locked`] if it is encrypted,
+/// [`FileError::Damaged`] if it cannot be parsed, or [`FileError::TooLarge`] if it exceeds a limit.
 pub fn import(
     file: &[u8],
     options: &ImportOptions,
@@ -133,7 +133,8 @@ fn detect_kind(file: &[u8]) -> Result<FileKind, FileError> {
     if is_binary(file) { Err(FileError::Unknown) } else { Ok(FileKind::Text) }
 }
 
-/// Binary files have NUL bytes near the start. So does UTF-16, but it begins with a BOM.
+/// Detects binary files by looking for NUL bytes near the start. UTF-16 text also contains NUL bytes, but is
+/// recognized by its BOM.
 pub(super) fn is_binary(file: &[u8]) -> bool {
     file.iter().take(1024).any(|byte| *byte == 0)
         && !file.starts_with(&[0xff, 0xfe])

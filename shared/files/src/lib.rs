@@ -19,7 +19,8 @@
 //!
 //! # Layout
 //!
-//! - [`import`]: turns a file into a new document's updates. [`process`]: the same, in a separate process.
+//! - [`import`]: converts a file into the updates that create a new document. [`process`]: runs the import in
+//!   a separate process.
 //! - [`export`]: writes a document to a file. [`convert`]: converts between file formats.
 //! - [`losses`]: features lost on import or export. `error`: the error type.
 //! - `package`: zip containers. `xlsx`: reads and writes xlsx. `ods`: reads OpenDocument spreadsheets. `xls`:

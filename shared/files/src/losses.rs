@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use shared::messages::{msgid, msgid_plural};
 
-/// Number of lost items of each kind. A feature lost as a whole counts as 1.
+/// The number of lost items of each kind. A feature that is dropped entirely counts as one item.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(transparent)]
 pub struct Losses(BTreeMap<LossKind, usize>);
@@ -51,7 +51,7 @@ pub enum LossKind {
     SheetDetails,
     /// Arrows, buttons, slicers and other shapes.
     Shapes,
-    /// Tables with no header row, or that the file cannot represent. Their cells are kept.
+    /// Tables that have no header row or cannot be represented in the file. Their cells are preserved.
     Tables,
     /// Table banding and highlighted columns. The tables themselves are preserved.
     TableDetails,
@@ -74,7 +74,7 @@ pub enum LossKind {
     UncomparedValues,
     /// Defined names.
     Names,
-    /// Sheets omitted because the format only holds one sheet.
+    /// Sheets that were omitted because the format only supports a single sheet.
     Sheets,
     /// Sheet names that were too long and were shortened.
     SheetNames,

@@ -1,5 +1,5 @@
-//! Reads files in a separate process with memory and time limits. A file can unpack to many times its size,
-//! and a parser bug only kills that process.
+//! Reads files in a separate process with memory and time limits. This protects the caller from parser bugs
+//! and from files that decompress to many times their size.
 
 use rustidocs_calc::process::{EngineProcess, Program, serve_as};
 use serde::{Deserialize, Serialize};
@@ -51,7 +51,8 @@ pub fn read(
 ///
 /// # Errors
 ///
-/// The file is too large, has no text or is corrupt, or the reader process terminated.
+/// Fails if the file is too large, is corrupt or contains no text, or if the reader process terminates
+/// unexpectedly.
 pub fn read_documents(file: &[u8], name: &str) -> Result<Notes, FileError> {
     match reader_for(file)? {
         Some(program) => request_notes(&program, TEXTS, name, file),
@@ -64,7 +65,7 @@ pub fn read_documents(file: &[u8], name: &str) -> Result<Notes, FileError> {
 ///
 /// # Errors
 ///
-/// The HTML is too large or too deeply nested, or the reader process terminated.
+/// Fails if the HTML is too large or too deeply nested, or if the reader process terminates unexpectedly.
 pub fn read_clipboard(html: &[u8]) -> Result<Notes, FileError> {
     match reader_for(html)? {
         Some(program) => request_notes(&program, CLIPBOARD, "", html),

@@ -204,7 +204,7 @@ fn with_sheet(xml: &str) -> Vec<u8> {
 }
 
 #[test]
-fn shared_formula_is_shifted_from_its_defining_cell() {
+fn shared_formula_is_adjusted_relative_to_its_defining_cell() {
     let text =
         |cells: &str, index: u8, text: &str| format!("<f t='shared' ref='{cells}' si='{index}'>{text}</f>");
     let same = |index: u8| format!("<f t='shared' si='{index}'/>");
@@ -233,7 +233,7 @@ fn shared_formula_is_shifted_from_its_defining_cell() {
 }
 
 #[test]
-fn formula_like_text_stays_text_in_libreoffice() {
+fn text_that_looks_like_a_formula_stays_text_in_libreoffice() {
     use rustidocs_calc::view::export::workbook_to_csv;
     use rustidocs_runtime::fs;
     use rustidocs_runtime::testing::{TestDir, office};

@@ -46,7 +46,7 @@ impl CsvDialect {
     /// Validates a user-supplied dialect.
     ///
     /// # Errors
-    /// The dialect is unusable. The message gives the reason.
+    /// Fails if the dialect is unusable. The error message gives the reason.
     pub fn check(&self) -> Result<(), String> {
         if Encoding::for_label_no_replacement(self.encoding.as_bytes()).is_none() {
             Err(format!("unknown encoding {:?}", self.encoding))
@@ -164,7 +164,7 @@ fn fields(text: &str, separator: char) -> Result<Vec<(Position, Cow<'_, str>)>, 
     Ok(fields)
 }
 
-/// Returns the first bytes of a file, up to the end of a line.
+/// Returns the beginning of a file, truncated at a line boundary.
 fn sample(file: &[u8]) -> &[u8] {
     if file.len() <= SAMPLE_BYTES {
         return file;
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn long_file_is_sampled_at_a_character_boundary() {
+    fn sample_of_long_file_ends_at_a_character_boundary() {
         for line in ["aé\n", "é\n"] {
             let lines = line.repeat(SAMPLE_BYTES);
             assert_eq!(detect_dialect(lines.as_bytes()).0, "UTF-8");

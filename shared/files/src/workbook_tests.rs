@@ -14,8 +14,9 @@ const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/r
 /// Input cells shared by most test cases.
 const TENS: &str = "A1 10 | A2 20 | A3 30 | A4 40";
 
-/// Builds a file. Each sheet is a name plus cells: `A1 10 | B1 tea | B2 =A1*2 → 20 | C1:C2 {=A1:A2} → 10`.
-/// The first sheet has the table Costs in K1:L4. `names` is XML.
+/// Builds an xlsx file. Each sheet is given as a name and a list of cells, such as `A1 10 | B1 tea | B2 =A1*2
+/// → 20 | C1:C2 {=A1:A2} → 10`. The first sheet has a table named Costs in K1:L4. `names` contains the
+/// defined names as XML.
 fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
     let relation = |id: usize, kind: &str, target: &str| {
         format!("<Relationship Id='r{id}' Type='{RELATIONS}/{kind}' Target='{target}'/>")
@@ -159,7 +160,7 @@ fn resolves_unusual_sheet_names_and_multi_sheet_references() {
 }
 
 #[test]
-fn names_can_be_constants_formulas_or_sheet_scoped() {
+fn defined_names_support_constants_formulas_and_sheet_scope() {
     let names = [
         "name='Vat'>0.19",
         "name='Grown'>OFFSET(S!$A$1,0,0,COUNT(S!$A$1:$A$99),1)",
@@ -198,7 +199,7 @@ fn unsupported_array_formula_keeps_all_values() {
 }
 
 #[test]
-fn nonvolatile_array_values_are_verified() {
+fn array_results_are_checked_against_cached_values_unless_volatile() {
     let (document, losses) =
         document(&xlsx(&[("S", &format!("{TENS} | B1:B2 {{=A1:A2}} → 10 | B2 21"))], ""));
     assert_eq!(formula_losses(&losses), [0, 1, 0, 0]);
@@ -214,7 +215,7 @@ fn nonvolatile_array_values_are_verified() {
 }
 
 #[test]
-fn relative_name_is_resolved_separately_for_each_formula() {
+fn name_with_relative_reference_is_resolved_for_each_formula() {
     let names = ["name='More'>Above+1", "name='Above'>S!$A1048576", "name='Endless'>Endless+S!A1"];
     let names = names.map(|name| format!("<definedName {name}</definedName>")).concat();
     let cells = format!("{TENS} | B2 =Above → 10 | C4 =More*2 → 62 | D1 =Endless → 1");
@@ -224,7 +225,7 @@ fn relative_name_is_resolved_separately_for_each_formula() {
 }
 
 #[test]
-fn circular_reference_can_include_iferror() {
+fn circular_reference_with_iferror_evaluates_correctly() {
     open_and_verify(&[("S", "A1 =IF(A2>=0,100+A3/2,0) → 200 | A2 =A1 → 200 | A3 =IFERROR(A2,0) → 200")], "");
 }
 
@@ -238,7 +239,7 @@ fn intersections_and_spill_ranges_round_trip() {
 }
 
 #[test]
-fn circular_formulas_converge_as_in_the_source_file() {
+fn circular_formulas_converge_to_the_values_in_the_source_file() {
     let cells = "A1 1000 | A2 =0.1*(A1+A3)/2 → 105.263157894737 | A3 =A1+A2 → 1105.26315789474 | B1 =ROUND(A2,0) → 105";
     let mut document = xlsx_round_trip(&open_and_verify(&[("S", cells)], ""));
     let sheet = document.workbook().sheets()[0].id().clone();

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 const PIXEL: &str =
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAIAAACQd1PeAAAADElEQVR4nGP4z8AAAAMBAQDJ/pLvAAAAAElFTkSuQmCC";
 
-/// A document that uses every feature docx preserves, written exactly as it appears after a round trip.
+/// A document that uses every feature preserved by docx export. Its source is unchanged by a round trip.
 const MINUTES: &str = "\
 # Minutes
 
@@ -174,7 +174,7 @@ fn unformatted_html_is_pasted_as_plain_text() {
 }
 
 #[test]
-fn only_block_pastes_add_blank_lines() {
+fn blank_lines_are_added_only_when_pasting_block_content() {
     assert_eq!(pad_for_paste("**a** b\n", "xy", "z"), "**a** b");
     assert_eq!(pad_for_paste("# a\n", "xy", "\nz"), "\n\n# a\n");
     assert_eq!(pad_for_paste("a\n\nb\n", "\n\n", ""), "a\n\nb");
@@ -227,7 +227,7 @@ fn files_without_text_are_rejected() {
 }
 
 #[test]
-fn range_exports_as_table_and_missing_embeds_are_reported() {
+fn embedded_range_is_exported_as_table_and_missing_embeds_are_reported() {
     let source = "![](/documents/s/values/A1:B2)\n\n- ![](/documents/s/values/A1:B2)\n\n\
                   # ![x](/documents/s/values/A1:B2) ![y](/documents/t/values/A1) ![z](/documents/s/charts/c)\n";
     let mut text = TextExport::new("Report", source);
@@ -279,7 +279,7 @@ fn repeated_image_does_not_exhaust_memory() {
 }
 
 #[test]
-fn exports_keep_typed_line_breaks_and_link_bare_urls() {
+fn export_preserves_line_breaks_and_converts_bare_urls_to_links() {
     let html = TextExport::new("", "Ana\n~Lyon~\nwww.example.org").for_clipboard().unwrap();
     assert!(html.contains("Ana<br />\n~Lyon~<br />\n<a href=\"https://www.example.org\">"), "{html}");
 }

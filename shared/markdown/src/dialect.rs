@@ -24,8 +24,8 @@ type SpannedEvent<'a> = (Event<'a>, Range<usize>);
 
 /// Parses a document into events with their byte ranges.
 ///
-/// Unlike pulldown-cmark's own events, every line break is hard, bare URLs and email addresses are
-/// autolinks, and `~one~` and `$5-$6` are plain text.
+/// Unlike pulldown-cmark, this treats every line break as a hard break, turns bare URLs and email addresses
+/// into links, and leaves `~one~` and `$5-$6` as plain text.
 pub fn parse(source: &str) -> Vec<SpannedEvent<'_>> {
     adapt(source, Parser::new_ext(source, OPTIONS).into_offset_iter())
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use crate::tables::Align;
 
-/// A toolbar or keyboard command. Formatting commands toggle.
+/// A toolbar or keyboard command. Formatting commands act as toggles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MarkdownCommand {
     /// `**Bold**`.
@@ -17,9 +17,9 @@ pub enum MarkdownCommand {
     Code,
     /// Inserts a link and selects its URL placeholder.
     Link,
-    /// Cycles from a heading to smaller headings and back to body text.
+    /// Cycles through successively smaller heading levels, then back to body text.
     NextHeading,
-    /// A heading of this one-based level.
+    /// A heading with the given level, starting at 1.
     Heading(u8),
     /// A bulleted list.
     List,
@@ -29,7 +29,7 @@ pub enum MarkdownCommand {
     TaskList,
     /// A quote.
     Quote,
-    /// Inserts an empty table, unless the caret is in one.
+    /// Inserts an empty table, unless the caret is already inside a table.
     Table,
     /// Inserts a table row above the caret, but not above the header.
     RowAbove,
@@ -68,9 +68,9 @@ pub enum MarkdownCommand {
 /// A selection, or a caret if both ends are equal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Selection {
-    /// The end where the selection started.
+    /// The position where the selection started.
     pub anchor: usize,
-    /// The end with the caret.
+    /// The caret position.
     pub head: usize,
 }
 

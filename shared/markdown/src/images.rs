@@ -29,7 +29,7 @@ const KINDS: [(ImageType, &str, &str); 4] = [
 pub struct DocumentImage {
     /// A content hash plus the format's extension. Identical files get identical names.
     pub name: String,
-    /// Its media type, such as `image/png`.
+    /// The image's media type, such as `image/png`.
     pub media_type: &'static str,
     /// Width and height in pixels.
     pub size: [usize; 2],
@@ -51,7 +51,7 @@ impl DocumentImage {
     ///
     /// # Errors
     ///
-    /// The file is not an image or is too large.
+    /// Fails if the file is not an image or is too large.
     pub fn from_bytes(bytes: &[u8]) -> Result<DocumentImage, InvalidImage> {
         let kind = imagesize::image_type(bytes).ok();
         let (_, ending, media_type) =

@@ -11,7 +11,7 @@ const DELIMITERS: &str = "*~`";
 
 type Changes<'a> = Vec<(Range<usize>, &'a str)>;
 
-/// Turns a format off if the whole selection has it, and on otherwise.
+/// Toggles a format. The format is removed if the whole selection already has it, and applied otherwise.
 pub(crate) fn toggle(edit: &mut MarkdownEdit, mark: &str) {
     let (text, selected) = (&edit.text, edit.selection.range());
     if selected.is_empty() {
@@ -86,7 +86,7 @@ pub(crate) fn exit_formatting(edit: &mut MarkdownEdit) -> bool {
     is_at_end
 }
 
-/// Moves the caret to `end`, along with the spaces before it: `**word **` would not be bold.
+/// Moves the caret and any preceding spaces to `end`, because `**word **` would not render as bold.
 fn step_out(edit: &mut MarkdownEdit, end: usize) {
     let at = edit.selection.head;
     let spaces = edit.text[..at].trim_end_matches(' ').len()..at;
@@ -113,7 +113,7 @@ fn turn_on<'a>(spans: &[Range<usize>], part: &Range<usize>, mark: &'a str) -> Ch
     changes
 }
 
-/// Removes the format from `part` of a span. The rest of the span keeps it.
+/// Removes the format from `part` of a span, leaving the rest of the span formatted.
 fn turn_off<'a>(text: &str, span: &Range<usize>, part: &Range<usize>, mark: &'a str) -> Changes<'a> {
     let (opener, closer) = (span.start..span.start + mark.len(), span.end - mark.len()..span.end);
     let [start, end] = [part.start, part.end].map(|at| at.clamp(opener.end, closer.start));

@@ -10,7 +10,7 @@
 //! - `edit`: commands and their changes. The rules are in `inline`, `formats`, `lists` and `tables`.
 //! - `repair`: cleans up colliding markup and concurrently edited tables.
 //! - `embeds`: content embedded with `![words](address)`. `images`: the images a document can contain.
-//! - `outline`: a document's headings. `plain`: its text without markup.
+//! - `outline`: a document's headings. `plain`: a document's text without markup.
 //! - `lines`: lines and their leading markers.
 //!
 //! # Examples
@@ -56,8 +56,8 @@ pub fn is_markdown(title: &str) -> bool {
     !OTHER_ENDINGS.split(' ').any(|other| other.eq_ignore_ascii_case(ending))
 }
 
-/// Runs a command. Returns `None` if no rule applies, so the key should keep its default behavior, or if the
-/// selection is not on character boundaries.
+/// Runs a command. Returns `None` if the selection is not on character boundaries or if no rule applies. In
+/// the latter case, the key should keep its default behavior.
 pub fn edit(text: &str, selection: Selection, command: MarkdownCommand) -> Option<MarkdownEdit> {
     text.get(selection.range())?;
     let mut edit = MarkdownEdit { text: text.to_owned(), selection, splices: Vec::new() };
@@ -111,8 +111,8 @@ pub fn edit(text: &str, selection: Selection, command: MarkdownCommand) -> Optio
     Some(edit)
 }
 
-/// Inserts a block, such as an image, below the line containing `at`. A caret at that position moves after
-/// it. Returns `None` if a position is not on a character boundary.
+/// Inserts a block, such as an image, below the line containing `at`. If the caret is at that position, it
+/// moves past the new block. Returns `None` if a position is not on a character boundary.
 pub fn insert_block(text: &str, selection: Selection, at: usize, block: &str) -> Option<MarkdownEdit> {
     text.get(selection.range()).and(text.get(at..))?;
     let mut edit = MarkdownEdit { text: text.to_owned(), selection, splices: Vec::new() };

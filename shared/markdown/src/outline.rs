@@ -12,9 +12,9 @@ const HEADINGS_MAX: usize = 500;
 pub struct Heading {
     /// The start of the heading.
     pub at: usize,
-    /// Its one-based level.
+    /// The heading level, starting at 1.
     pub level: u8,
-    /// Its text, without markup.
+    /// The heading text, without markup.
     pub words: String,
 }
 

@@ -20,8 +20,8 @@ const CONTEXT_BYTES_MAX: usize = 8 * 1024;
 /// all the others.
 const LIST_BYTES_MAX: usize = 256 * 1024;
 
-/// Maximum depth of a styled element. Each quote scans all its lines, so unlimited nesting would freeze the
-/// desktop app.
+/// Maximum nesting depth of a styled element. Lines are rescanned for each level of quoting, so unlimited
+/// nesting could freeze the desktop app.
 const DEPTH_MAX: usize = 32;
 
 /// A styled source range. Spans can overlap: a bold word in a heading belongs to two spans.
@@ -36,7 +36,7 @@ pub struct Span {
 /// The style of a span.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SpanKind {
-    /// A heading of this one-based level.
+    /// A heading with the given level, starting at 1.
     Heading(u8),
     /// Italic text.
     Emphasis,
@@ -48,7 +48,8 @@ pub enum SpanKind {
     Code,
     /// A link and its URL, which is empty if the definition is outside the parsed range.
     Link(String),
-    /// The source of an image, range or chart, which is rendered below it.
+    /// The Markdown source of an embedded image, range or chart. The embedded content is rendered below the
+    /// source.
     Embed(Embed),
     /// A `[TOC]` paragraph. The table of contents is rendered below it.
     Contents,
@@ -74,7 +75,7 @@ pub enum SpanKind {
     Blank,
     /// Markup rendered as a bullet.
     Bullet,
-    /// A list item's digits, rendered as this number instead.
+    /// The digits of a list item's marker, which are displayed as the given number.
     Number(u64),
     /// Markup rendered as a task checkbox; true if checked.
     Task(bool),
@@ -95,7 +96,8 @@ pub struct Grid {
 
 /// Returns the spans in and around the `wanted` range. Only that part of the text is parsed.
 ///
-/// `carets` are the ends of the selection. If absent, all markup is shown, as in the source view.
+/// `carets` contains the two ends of the selection. If it is `None`, all markup is shown, as in the source
+/// view.
 pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Vec<Span> {
     let start = find_parse_start(text, text.floor_char_boundary(wanted.start));
     let end = text.floor_char_boundary(wanted.end.max(start).saturating_add(CONTEXT_BYTES_MAX));

@@ -12,7 +12,8 @@ const EMPTY_TABLE: &str = "|  |  |  |\n| --- | --- | --- |\n|  |  |  |";
 /// An empty cell with its closing pipe.
 const EMPTY_CELL: &str = "  |";
 
-/// A new column's cell. It includes its leading pipe, so no command touches a row's closing pipe.
+/// The cell inserted for a new column. It includes the leading pipe, so that commands never have to modify a
+/// row's closing pipe.
 pub(crate) const NEW_CELL: &str = "|  ";
 
 /// The index of the delimiter row, which is never shown.
@@ -48,7 +49,7 @@ impl Align {
     }
 }
 
-/// The cells of a row that starts with a pipe: everything between pipes, plus any text after the last.
+/// Returns the cells of a row that starts with a pipe. Any text after the last pipe also counts as a cell.
 pub(crate) fn cells(text: &str, row: Range<usize>) -> Vec<Range<usize>> {
     let pipes = text[row.clone()].match_indices('|').map(|(at, _)| row.start + at);
     let mut ends: Vec<usize> = pipes.filter(|at| !text[..*at].ends_with('\\')).collect();
@@ -74,7 +75,8 @@ pub(crate) fn is_delimiter_row(line: &str) -> bool {
     is_row(line) && line.contains('-') && leading_run_len(line, "|-: ") == line.len()
 }
 
-/// Returns the end of the line at a position, or of its whole table.
+/// Returns the end of the line that contains a position, or the end of the table if that line is part of a
+/// table.
 pub(crate) fn end_of_block(text: &str, at: usize) -> usize {
     let rows = lines::from(text, at).take_while(|line| is_row(&text[line.clone()]));
     rows.last().unwrap_or_else(|| lines::at(text, at)).end
@@ -95,13 +97,13 @@ pub(crate) fn insert(edit: &mut MarkdownEdit) -> Option<()> {
     Some(())
 }
 
-/// Selects the next or the previous cell. After the last cell, adds a row.
+/// Selects the next or previous cell. Moving past the last cell adds a row.
 pub(crate) fn select_adjacent_cell(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     table.select(edit, table.neighbor(forward).unwrap_or_default())
 }
 
-/// Selects the cell below. In an empty last row, exits the table instead.
+/// Selects the cell below, or exits the table if the caret is in an empty last row.
 pub(crate) fn select_cell_below(edit: &mut MarkdownEdit) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let line = table.rows[table.row].clone();

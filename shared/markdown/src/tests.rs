@@ -13,7 +13,7 @@ mod dialect_test;
 mod intent_test;
 mod specification_test;
 
-/// Lists the commands with their web app names. Fails to compile if one is missing.
+/// Lists the commands along with their names in the web app. Fails to compile if a command is missing.
 macro_rules! commands {
     ($($name:literal $variant:ident $(($($argument:tt)*))?,)*) => {
         const COMMANDS: [(&str, MarkdownCommand); [$($name),*].len()] = [$(($name, MarkdownCommand::$variant $(($($argument)*))?)),*];

@@ -1,5 +1,5 @@
-//! Measures write downtime after a primary is killed, and the cost of a QUORUM write. Runs alternate between
-//! rustidocs-node and redis-server.
+//! Measures write downtime after a primary is killed, and the cost of a QUORUM write. The benchmark
+//! alternates between rustidocs-node and redis-server.
 //!
 //! Prints JSON. Run with `cargo xtask bench failover`.
 
@@ -91,7 +91,8 @@ fn failover(program: ServerBinary) -> f64 {
     })
 }
 
-/// Returns SETs per second at ONE and at QUORUM, using 50 clients at pipeline depth 16 on one shard.
+/// Returns SETs per second at the ONE and QUORUM consistency levels, using 50 clients with a pipeline depth
+/// of 16 on one shard.
 fn throughput() -> (f64, f64) {
     let cluster = cluster(ServerBinary::Ours);
     let keys = keys(&cluster, 256);

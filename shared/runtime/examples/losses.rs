@@ -1,8 +1,8 @@
 //! Counts lost acknowledged writes in two scenarios: a replica stalls before its primary is killed, and a
-//! primary is paused and later resumed. Alternates between redis-server, our nodes at ONE and our nodes at
-//! QUORUM.
+//! primary is paused and later resumed. The benchmark alternates between redis-server and rustidocs-node,
+//! testing the latter at both the ONE and QUORUM consistency levels.
 //!
-//! Writes are sent to every server at the same rate, even when it stops replying.
+//! Writes are sent to every server at the same rate, even if the server stops replying.
 //!
 //! Prints JSON. Run with `cargo xtask bench losses`.
 

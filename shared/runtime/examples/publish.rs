@@ -1,5 +1,5 @@
-//! Measures the cluster-wide cost of publishing one message. Runs alternate between six-node clusters of
-//! rustidocs-node and redis-server.
+//! Measures the cluster-wide cost of publishing one message. The benchmark alternates between six-node
+//! clusters of rustidocs-node and redis-server.
 //!
 //! Uses one subscriber on one node and one publisher on another. Prints JSON. Run with `cargo xtask bench
 //! publish`.

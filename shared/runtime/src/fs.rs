@@ -15,11 +15,11 @@ pub use std::fs::{
 };
 pub use std::os::unix::fs::FileExt;
 
-/// Fsyncs a directory, making created, renamed and removed entries durable.
+/// Fsyncs a directory so that file creations, renames and deletions in it are durable.
 ///
 /// # Errors
 ///
-/// The directory cannot be opened, or the fsync fails.
+/// Fails if the directory cannot be opened or fsynced.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
@@ -40,7 +40,7 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// unchanged.
 ///
 /// # Errors
-/// Any I/O error.
+/// Fails if an I/O error occurs.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
@@ -48,7 +48,7 @@ pub fn create_private_dir(path: &Path) -> io::Result<()> {
 /// Restricts a file's or directory's permissions to its owner.
 ///
 /// # Errors
-/// The path does not exist or is owned by another user.
+/// Fails if the path does not exist or is owned by another user.
 pub fn make_private(path: &Path) -> io::Result<()> {
     let mode = metadata(path)?.permissions().mode();
     if mode & 0o077 == 0 {
@@ -61,7 +61,7 @@ pub fn make_private(path: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The disk is full or failing. Lack of file system support is not an error.
+/// Fails if the disk is full or failing. Lack of file system support is not an error.
 pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
     match fallocate(file, FallocateFlags::KEEP_SIZE, bytes.start, bytes.end - bytes.start) {
         // Some file systems cannot preallocate. A later write will report a full disk instead.
@@ -74,7 +74,7 @@ pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The OS rejects the hint for this file.
+/// Fails if the OS rejects the hint for this file.
 pub fn begin_writeback(file: &File, bytes: Range<u64>) -> io::Result<()> {
     // A safe substitute for `sync_file_range`. On this hint, Linux starts writing back the dirty pages. It
     // would also drop clean pages, but the range contains none.

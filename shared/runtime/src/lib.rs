@@ -10,7 +10,8 @@
 //! - [`time`]: clocks, sleeping, deadlines.
 //! - [`rng`]: random numbers.
 //! - [`client`]: the cluster client. `testing` (feature `testing`): real servers for tests.
-//! - `sim` (feature `sim`): the same APIs on deterministic, seeded simulated machines.
+//! - `sim` (feature `sim`): the same APIs, implemented for simulated machines that behave deterministically
+//!   for a given seed.
 
 pub mod client;
 #[cfg_attr(feature = "sim", path = "sim/fs.rs")]

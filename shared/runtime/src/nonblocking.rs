@@ -13,7 +13,7 @@ pub const READ_BYTES: usize = 64 * 1024;
 ///
 /// # Errors
 ///
-/// The connection is broken and this call wrote nothing. A full send buffer is not an error.
+/// Fails if the connection is broken and this call wrote nothing. A full send buffer is not an error.
 pub fn write(stream: &TcpStream, bytes: &[u8]) -> io::Result<usize> {
     write_with(bytes, |bytes| stream.try_write(bytes))
 }
@@ -36,7 +36,7 @@ fn write_with(bytes: &[u8], mut try_write: impl FnMut(&[u8]) -> io::Result<usize
 ///
 /// # Errors
 ///
-/// The connection is broken or was closed by the peer.
+/// Fails if the connection is broken or was closed by the peer.
 pub fn read(stream: &TcpStream, input: &mut BytesMut) -> io::Result<bool> {
     input.reserve(READ_BYTES);
     match stream.try_read_buf(input) {

@@ -31,7 +31,7 @@ impl Rng {
     }
 }
 
-/// Fills a buffer with OS randomness, good enough for ids and seeds.
+/// Fills a buffer with random bytes from the OS, suitable for ids and seeds.
 #[cfg(not(feature = "sim"))]
 pub fn fill(buffer: &mut [u8]) {
     if getrandom::fill(buffer).is_err() {
@@ -42,14 +42,14 @@ pub fn fill(buffer: &mut [u8]) {
     }
 }
 
-/// Fills a buffer with random bytes for ids and seeds, derived from the simulation seed.
+/// Fills a buffer with random bytes derived from the simulation seed. Used for ids and seeds.
 #[cfg(feature = "sim")]
 pub use super::sim::fill;
 
 /// Fills a buffer with cryptographically secure random bytes.
 ///
 /// # Errors
-/// The OS has no secure randomness source.
+/// Fails if the OS has no secure randomness source.
 #[cfg(not(feature = "sim"))]
 pub fn fill_secret(buffer: &mut [u8]) -> std::io::Result<()> {
     getrandom::fill(buffer).map_err(|error| std::io::Error::other(error.to_string()))

@@ -45,7 +45,7 @@ impl Thread {
     /// the handle in the meantime.
     ///
     /// # Errors
-    /// The thread or runtime cannot be created.
+    /// Fails if the thread or runtime cannot be created.
     pub fn start(
         name: &str,
         until: impl Future<Output = ()> + Send + 'static,
@@ -59,7 +59,7 @@ impl Thread {
     /// Waits for the thread to finish, unless it is the calling thread.
     ///
     /// # Errors
-    /// The thread panicked.
+    /// Fails if the thread panicked.
     pub fn join(self) -> thread::Result<()> {
         if self.0.thread().id() == thread::current().id() { Ok(()) } else { self.0.join() }
     }

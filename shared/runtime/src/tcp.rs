@@ -15,7 +15,7 @@ pub use tokio::net::{TcpListener, TcpStream, ToSocketAddrs};
 ///
 /// # Errors
 ///
-/// The address is in use, is not local, or requires privileges.
+/// Fails if the address is in use, is not local, or requires privileges.
 pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     if address.is_ipv6() {
@@ -26,12 +26,12 @@ pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     socket.listen(backlog)
 }
 
-/// Enables TCP keepalive as redis-server does. The first probe is sent after this idle time, and three more
-/// at a third of that interval, before the connection is dropped.
+/// Enables TCP keepalive as redis-server does. The first probe is sent after the given idle time. Three more
+/// follow at intervals of one third of that time, and then the connection is dropped.
 ///
 /// # Errors
 ///
-/// The OS rejects a socket option, for example because `after` is zero or too long.
+/// Fails if the OS rejects a socket option, for example because `after` is zero or too long.
 pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, after)?;
@@ -50,7 +50,7 @@ impl DetachedStream {
     ///
     /// # Errors
     ///
-    /// The runtime cannot deregister the socket.
+    /// Fails if the runtime cannot deregister the socket.
     pub fn from(stream: TcpStream) -> io::Result<DetachedStream> {
         stream.into_std().map(DetachedStream)
     }
@@ -59,7 +59,7 @@ impl DetachedStream {
     ///
     /// # Errors
     ///
-    /// The runtime cannot register the socket.
+    /// Fails if the runtime cannot register the socket.
     pub fn attach(self) -> io::Result<TcpStream> {
         TcpStream::from_std(self.0)
     }
@@ -69,7 +69,7 @@ impl DetachedStream {
 ///
 /// # Errors
 ///
-/// The name is unknown, or the resolver does not respond.
+/// Fails if the name is unknown, or the resolver does not respond.
 pub async fn resolve(host: &str) -> io::Result<Vec<IpAddr>> {
     Ok(tokio::net::lookup_host((host, 0)).await?.map(|address| address.ip()).collect())
 }

@@ -41,7 +41,7 @@ impl UnixListener {
     ///
     /// # Errors
     ///
-    /// The OS cannot accept the connection, for example because the process has too many open files.
+    /// Fails if the OS cannot accept the connection, for example because the process has too many open files.
     pub async fn accept(&self) -> io::Result<DetachedUnixStream> {
         self.listener.accept().await?.0.into_std().map(DetachedUnixStream)
     }
@@ -70,7 +70,7 @@ impl DetachedUnixStream {
     ///
     /// # Errors
     ///
-    /// The runtime cannot register the socket.
+    /// Fails if the runtime cannot register the socket.
     pub fn attach(self) -> io::Result<UnixStream> {
         UnixStream::from_std(self.0)
     }

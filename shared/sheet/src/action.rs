@@ -1,4 +1,4 @@
-//! User actions on a sheet, in the desktop or web app.
+//! Actions that a user can perform on a sheet in the desktop or web app.
 
 use super::{
     Axis, CellRange, ChartAction, DimensionKey, EditError, Filter, Position, Sheet, SheetChange,
@@ -135,8 +135,8 @@ impl DimensionRange {
         DimensionRange { at: self.at + self.count, ..self }
     }
 
-    /// The destination for a one-step move past the next visible row or column. `None` at the edge of the
-    /// sheet.
+    /// Returns the destination for moving this range past the next visible row or column, or `None` if the
+    /// range is at the edge of the sheet.
     pub fn step_destination(self, sheet: &Sheet, forward: bool) -> Option<usize> {
         let lines = sheet.dimension(self.axis);
         let is_visible = |at: &usize| lines.at(*at).is_some_and(|line| lines.is_visible(line));
@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn undo_preserves_remote_overwrite() {
+    fn undo_does_not_revert_a_cell_overwritten_by_another_user() {
         let mut document = SheetDocument::new(7).unwrap();
         document.set_author(AuthorId(1));
         perform(&mut document, SheetAction::Type(at("A1"), "Ana".into()));

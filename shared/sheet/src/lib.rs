@@ -27,7 +27,7 @@
 //!
 //! # Examples
 //!
-//! An edit carries the updates to send to other replicas.
+//! Each edit contains the updates that must be sent to the other replicas.
 //!
 //! ```
 //! use rustidocs_sheet::document::genesis::FIRST_SHEET;
@@ -46,7 +46,7 @@
 //!
 //! - [`document`]: [`SheetDocument`], which keeps a [`workbook`] in sync with the Yjs document.
 //! - [`action`]: user actions. `edit`: the edits that implement them.
-//! - [`conflict`]: values that concurrent edits replaced or deleted.
+//! - [`conflict`]: values that were overwritten or deleted by concurrent edits.
 //! - [`grid`]: cells, rows and columns. [`properties`]: sheet-level settings.
 //! - [`entry`]: parses typed text. [`formula`]: formulas as typed (`A1`) and as stored (ids).
 //! - [`style`]: cell styles and conditional formats. [`mod@format`], [`locale`]: number and date formats.

@@ -46,7 +46,7 @@ pub enum DateOrder {
 }
 
 impl Default for Locale {
-    /// US English, as used in formulas.
+    /// Returns US English, the locale used in formulas.
     fn default() -> Locale {
         Locale::from_categories(Country::en_US, Country::en_US, Country::en_US)
     }
@@ -74,7 +74,8 @@ impl Locale {
             .map(|country| Locale::from_categories(country, country, country))
     }
 
-    /// Returns the name, such as `de_DE`. For a mixed locale, this is the collation locale.
+    /// Returns the locale name, such as `de_DE`. If the settings come from several locales, returns the name
+    /// of the collation locale.
     pub fn name(&self) -> String {
         self.alphabet.to_string()
     }

@@ -29,8 +29,8 @@ pub struct SheetProperties {
     pub page: PageSetup,
 }
 
-/// A sheet's print settings. A defined name starting with `Print_Area` selects the cells to print, and one
-/// starting with `Print_Titles` the rows repeated on each page.
+/// A sheet's print settings. A defined name that starts with `Print_Area` specifies the cells to print. A
+/// name that starts with `Print_Titles` specifies the rows to repeat on each page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(default)]
 pub struct PageSetup {

@@ -64,7 +64,7 @@ pub struct Sheet {
     pub(super) merges: BTreeMap<String, (CellKey, CellKey)>,
     /// All merged ranges at their current positions.
     placed_merges: Merges,
-    /// The merged ranges that are displayed, which excludes any that would hide content.
+    /// The merged ranges to display. Ranges that would hide content are excluded.
     merged: Merges,
     /// Conditional formatting rules, by id.
     pub(super) kept_rules: BTreeMap<Arc<str>, AnchoredRule>,
@@ -127,8 +127,8 @@ impl Workbook {
         self.names.iter().map(|(name, formula)| (&name[..], &formula[..]))
     }
 
-    /// Returns the layout: a copy with only sheet names, rows and columns. It records which cells a formula's
-    /// addresses refer to at this point.
+    /// Returns the workbook's layout, which is a copy that contains only the sheet names, rows and columns.
+    /// It captures which cells the addresses in a formula currently refer to.
     pub fn layout(&self) -> Workbook {
         let bare = |sheet: &Sheet| Sheet {
             name: sheet.name.clone(),
@@ -156,7 +156,7 @@ impl Workbook {
         &self.input_context
     }
 
-    /// Returns the input that reproduces a cell's content, or an empty string for an empty cell.
+    /// Returns a cell's content as a user would type it, or an empty string if the cell is empty.
     pub fn input_text(&self, sheet: &Sheet, cell: CellKey) -> String {
         match sheet.cells.get(&cell) {
             Some(Cell::Formula(stored)) => formula::to_display(stored, self, Some(&sheet.id)),
@@ -165,8 +165,8 @@ impl Workbook {
         }
     }
 
-    /// Returns a copy for another user, with their input context and no personal filters. Cheap, because it
-    /// shares its cells with the original.
+    /// Returns a copy of the workbook for another user, with that user's input context and no personal
+    /// filters. This is cheap because the copy shares its cells with the original.
     pub fn for_reader(&self, context: InputContext) -> Workbook {
         let mut copy = self.clone();
         copy.set_input_context(context);
@@ -325,8 +325,8 @@ impl Sheet {
         self.merged.iter()
     }
 
-    /// Returns the merged ranges at their current positions. A range is omitted as long as a cell other than
-    /// its first has content, which can happen if one user sorts or fills cells while another merges them.
+    /// Returns the merged ranges at their current positions. A range is omitted if any cell other than its
+    /// first has content. This can happen if one user sorts or fills cells while another merges them.
     pub fn merged(&self) -> &Merges {
         &self.merged
     }
@@ -342,7 +342,7 @@ impl Sheet {
         &self.placed_merges
     }
 
-    /// Returns true if a merge covers any of these cells. `None` means any cell.
+    /// Returns true if any of these cells is in a merged range. Pass `None` to check the whole sheet.
     pub(super) fn merges_cover_any(&self, cells: Option<&[CellKey]>) -> bool {
         let is_covered = |key: &CellKey| {
             let at = self.position(*key).map(|(row, col)| Position { row, col });
@@ -385,8 +385,8 @@ impl Sheet {
         self.rules.iter().any(|stored| stored.rule.test.compares_cells())
     }
 
-    /// Invalidates cached data after cells change. `None` means any cell. Returns true if formulas may
-    /// display differently because of inherited number formats.
+    /// Invalidates cached data after cells change. Pass `None` if any cell may have changed. Returns true if
+    /// formula results may now be displayed differently because of inherited number formats.
     pub(super) fn invalidate_caches(&mut self, changed: Option<&[CellKey]>) -> bool {
         self.repeated = RangeValuesCache::default();
         match changed {
@@ -421,7 +421,7 @@ impl Sheet {
         self.rows.id(self.rows.arrangement().stored_row(cell.row, &self.cols.id(cell.col)))
     }
 
-    /// Reassigns the cells beside sorted ranges to the rows that are now in their slots.
+    /// Reassigns the cells on either side of a sorted range to the rows that now occupy their slots.
     pub(super) fn rekey_after_sort(&mut self, before: &Arrangement) {
         let now = self.rows.arrangement();
         let ids = before.columns.keys().chain(now.columns.keys());
@@ -439,7 +439,7 @@ impl Sheet {
         self.notes = notes.map(|(key, note)| (moved(key).unwrap_or(key), note)).collect();
     }
 
-    /// Returns the stored form of a range outside of formulas, with an optional growth tag.
+    /// Returns the stored form of a range that is not part of a formula. The result can include a growth tag.
     pub(super) fn corners(&self, range: CellRange, tag: Option<String>) -> Option<String> {
         let [left, right] = self.cols.anchors(range.first_col, range.last_col, "")?;
         let [top, bottom] = self.rows.anchors(range.first_row, range.last_row, &left)?;
@@ -454,8 +454,8 @@ impl Sheet {
         Some(CellRange { first_row, first_col, last_row, last_col })
     }
 
-    /// Returns the positions whose content or style may differ from an earlier copy of this sheet, unordered
-    /// and possibly with duplicates.
+    /// Returns the positions whose content or style may differ from an earlier copy of this sheet. The result
+    /// is unordered and may contain duplicates.
     pub fn differences(&self, before: &Sheet) -> Vec<Position> {
         let is_alike = self.cols.order() == before.cols.order()
             && (&self.row_styles, &self.col_styles, &self.whole_style)
@@ -474,7 +474,7 @@ impl Sheet {
         found.into_iter().map(|(row, col)| Position { row, col }).collect()
     }
 
-    /// Returns the row and column counts up to the last non-deleted cell with content.
+    /// Returns the number of rows and columns needed to cover all content, ignoring deleted cells.
     pub fn used_extent(&self) -> (usize, usize) {
         self.cells.extent(&self.rows, &self.cols)
     }

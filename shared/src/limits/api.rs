@@ -1,4 +1,4 @@
-//! API request limits: `docs/building/http-api.md`.
+//! Limits for API requests. See `docs/building/http-api.md`.
 
 /// Maximum JSON request size, in bytes.
 pub const PROGRAM_JSON_BYTES_MAX: usize = 8 * 1024 * 1024;
@@ -6,7 +6,8 @@ pub const PROGRAM_JSON_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Maximum number of commands per request.
 pub const PROGRAM_COMMANDS_MAX: usize = 1_000;
 
-/// Maximum number of text matches that one command changes. The merge engine traverses the text for each.
+/// Maximum number of text matches that one command can change. The merge engine traverses the text once per
+/// match.
 pub const TEXT_MATCHES_MAX: usize = 1_000;
 
 /// Maximum number of document replicas that a service holds for API clients. The least recently used is
@@ -16,7 +17,7 @@ pub const PROGRAM_SESSIONS_MAX: usize = 256;
 /// Maximum number of queued requests per document.
 pub const PROGRAM_WAITING_MAX: usize = 256;
 
-/// Maximum bytes of text in the response to a value read.
+/// Maximum amount of text returned by a request to read values, in bytes.
 pub const PROGRAM_VALUES_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// Maximum `Idempotency-Key` length, in bytes.

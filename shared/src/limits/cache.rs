@@ -1,10 +1,11 @@
-//! Limits for using the node as a cache: `docs/building/cache.md`.
+//! Limits for using the node as a cache. See `docs/building/cache.md`.
 
-/// Maximum number of HTTP connections per node. Each may hold a value, and `maxclients` counts only active
-/// requests.
+/// Maximum number of HTTP connections per node. This limit is needed because each connection may buffer a
+/// value, and `maxclients` counts only active requests.
 pub const NODE_HTTP_CONNECTIONS_MAX: usize = 1_024;
 
-/// Maximum size of a value written over HTTP, in bytes. The node holds three copies until it is stored.
+/// Maximum size of a value written over HTTP, in bytes. The node keeps three copies of the value in memory
+/// until it is stored.
 pub const NODE_HTTP_VALUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// Timeout for an HTTP request head, in milliseconds. Also closes idle connections.
@@ -24,18 +25,19 @@ pub const INVALIDATIONS_MAX: usize = 64;
 /// Maximum invalidation pattern length, in bytes. It is sent once per slot.
 pub const INVALIDATION_PATTERN_BYTES_MAX: usize = 1_024;
 
-/// Slots that an invalidation processes per round trip.
+/// Number of slots processed per round trip during an invalidation.
 pub const INVALIDATION_SLOTS_PER_ROUND: usize = 64;
 
 /// Number of keys scanned per slot in each invalidation round. The worker's other clients wait for the
 /// duration of one round.
 pub const INVALIDATION_KEYS_PER_STEP: usize = 64;
 
-/// Time without progress before an invalidation fails, in milliseconds. Covers several failovers.
+/// How long an invalidation can go without progress before it fails, in milliseconds. This is long enough for
+/// several failovers.
 pub const INVALIDATION_STALL_MS_MAX: u64 = 120_000;
 
-/// Maximum number of tracked hot key candidates. A key seen more than once per this many samples is always
-/// included.
+/// Maximum number of hot key candidates to track. With a limit of N, any key that accounts for more than 1/N
+/// of the samples is guaranteed to be included.
 pub const HOT_KEYS_MAX: usize = 512;
 
 /// Maximum length of a tracked key, in bytes.
@@ -48,8 +50,8 @@ pub const HOT_KEYS_WINDOW_MS: u64 = 10_000;
 /// counts as several.
 pub const TRACKED_READS_PER_PARTITION_MAX: usize = 4_096;
 
-/// Maximum bytes of pushes queued for a tracking client. Beyond that it is disconnected, which signals that
-/// its cache is invalid.
+/// Maximum size of the push messages queued for a tracking client, in bytes. A client that exceeds the limit
+/// is disconnected, which signals that its cache is invalid.
 pub const TRACKING_PUSH_BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// How long near cache entries from a node stay valid, in milliseconds, measured from when the last answered
@@ -59,6 +61,6 @@ pub const NEAR_CACHE_LEASE_MS: u64 = 1_000;
 /// Maximum number of in-flight near cache reads per node. The same limit applies to queued reads.
 pub const NEAR_CACHE_READS_MAX: usize = 256;
 
-/// Size range of strings that get compressed, in bytes. Shorter ones barely shrink. Longer ones would hold
-/// the lock too long on each read.
+/// Range of string sizes that are compressed, in bytes. Shorter strings barely shrink, and decompressing
+/// longer strings would hold the lock for too long on each read.
 pub const COMPRESSED_VALUE_BYTES: std::ops::RangeInclusive<usize> = 64..=8 * 1024 * 1024;

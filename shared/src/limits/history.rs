@@ -1,10 +1,10 @@
-//! Limits for version history and the trash: `docs/using/history.md`.
+//! Limits for version history and the trash. See `docs/using/history.md`.
 
-/// Bytes of a document's edits batched in the cluster before upload to the object store.
+/// Size at which a document's batched edits are uploaded from the cluster to the object store, in bytes.
 pub const HISTORY_BATCH_BYTES: usize = 256 * 1024;
 
-/// Number of bytes of edits after which the history stores another full state, unless the state itself is
-/// larger. Each version is rebuilt from the preceding state.
+/// Amount of edit data between full states in the history, in bytes. If the state is larger than this, its
+/// size is used instead. Each version is rebuilt from the preceding state.
 pub const HISTORY_REPLAY_BYTES: usize = 1024 * 1024;
 
 /// Maximum number of bytes that a service buffers in the cluster while the object store is unavailable.

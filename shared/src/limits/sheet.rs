@@ -22,26 +22,27 @@ pub const SORT_LOG_WORK_MAX: usize = 1 << 24;
 /// Maximum size of one stored sort, in bytes. It must fit in one message.
 pub const SORT_ENTRY_BYTES_MAX: usize = super::MESSAGE_BYTES_MAX - 1024;
 
-/// Maximum number of growth marks for one range. Each user who extends it concurrently adds one, until the
-/// next extension replaces them all.
+/// Maximum number of growth marks per range. Each user who extends the range concurrently adds a mark, and
+/// the next extension replaces all of the marks.
 pub const RANGE_MARKS_MAX: usize = 1_024;
 
 /// Number of moves that a sheet logs per axis to detect ranges broken by a concurrent move.
 pub const MOVE_LOG_ENTRIES_MAX: usize = 128;
 
-/// Maximum number of frozen rows or columns. More would fill any screen.
+/// Maximum number of frozen rows or columns. A larger frozen pane would fill the entire screen.
 pub const FROZEN_LINES_MAX: usize = 50;
 
 /// Maximum number of row groups or column groups per sheet. All groups are sent to web clients.
 pub const SHEET_GROUPS_MAX: usize = 2_000;
 
-/// Maximum group nesting depth. File formats allow no more.
+/// Maximum nesting depth of groups. This is the most that file formats support.
 pub const SHEET_GROUP_LEVELS_MAX: usize = 7;
 
 /// Maximum filter condition size, in bytes of JSON.
 pub const FILTER_BYTES_MAX: usize = 64 * 1024;
 
-/// Maximum number of column values listed in a filter menu. Others can be matched with a condition.
+/// Maximum number of column values listed in a filter menu. Unlisted values can still be filtered by
+/// condition.
 pub const FILTER_CHOICES_MAX: usize = 1_000;
 
 /// Maximum number of rows hidden by a web app user's personal filters. The service stores them per web
@@ -60,7 +61,7 @@ pub const SHEET_LAYOUTS_MAX: usize = 32;
 /// Maximum number of sort keys per sort.
 pub const SORT_KEYS_MAX: usize = 16;
 
-/// Maximum number of non-empty cells per sheet. A million numbers load in 36 ms.
+/// Maximum number of non-empty cells per sheet. Loading a million numeric cells takes 36 ms.
 pub const SHEET_CELLS_MAX: usize = 1 << 20;
 
 /// Maximum bytes of commas and newlines in a document's CSV, across all sheets. A sheet with a single cell in
@@ -77,13 +78,15 @@ pub const SHEET_REPEATED_CELLS_MAX: usize = 4 * SHEET_CELLS_MAX;
 /// Maximum conditional formatting rule size, in bytes of JSON.
 pub const RULE_BYTES_MAX: usize = 2_048;
 
-/// Maximum sheet size, in cells, at which formulas inherit number formats on display.
+/// Maximum number of cells that a sheet can have for its formula results to be displayed with inherited
+/// number formats.
 pub const SHEET_TAKEN_FORMATS_MAX: usize = 20_000;
 
 /// Maximum number of merged ranges per sheet. Any more are shown unmerged.
 pub const SHEET_MERGES_MAX: usize = 10_000;
 
-/// Maximum number of cells per merge. Formatting a merged cell styles each of them.
+/// Maximum number of cells in a merged range. Formatting a merged range applies the style to every cell in
+/// it.
 pub const MERGED_CELLS_MAX: usize = 100_000;
 
 /// Maximum number of cells whose rows are autofitted to wrapped text.
@@ -101,7 +104,7 @@ pub const SHEET_NAME_CHARS_MAX: usize = 100;
 /// Maximum number of user-defined names per document.
 pub const SHEET_NAMES_MAX: usize = 10_000;
 
-/// Maximum size of one user's part of a cell note, in bytes.
+/// Maximum size of one user's contribution to a cell note, in bytes.
 pub const NOTE_BYTES_MAX: usize = 4 * 1024;
 
 /// Maximum number of note parts per document.
@@ -119,7 +122,7 @@ pub const SHEET_CHARTS_MAX: usize = 100;
 /// Maximum chart title length, in characters.
 pub const CHART_TITLE_CHARS_MAX: usize = 200;
 
-/// Minimum chart width and height, in pixels. Still fits a legend and two axes.
+/// Minimum chart width and height, in pixels. This leaves enough room for a legend and two axes.
 pub const CHART_PIXELS_MIN: u32 = 160;
 
 /// Maximum chart width and height, in pixels.
@@ -131,14 +134,15 @@ pub const CHART_CELLS_MAX: usize = 100_000;
 /// Maximum number of series per chart, or slices per pie. Each has its own color.
 pub const CHART_SERIES_MAX: usize = 30;
 
-/// Target size of chart images per web client message, in bytes. The last image may exceed this. The rest
-/// follow in the next message.
+/// Target size of the chart images in one message to a web client, in bytes. The last image may push the
+/// total over the target. Any remaining images are sent in the next message.
 pub const CHART_FRAME_BYTES_TARGET: usize = 1024 * 1024;
 
 /// Maximum bytes of chart images that the service caches for other web clients on the same document.
 pub const CHART_KEPT_BYTES_MAX: usize = 4 * CHART_FRAME_BYTES_TARGET;
 
-/// Maximum number of cached chart images: a full sheet's worth, light and dark.
+/// Maximum number of cached chart images. This is enough for every chart on a sheet in both the light and
+/// dark themes.
 pub const CHART_KEPT_MAX: usize = 2 * SHEET_CHARTS_MAX;
 
 /// Maximum number of undo steps per user and document. The oldest are dropped.
@@ -170,7 +174,7 @@ pub const SHEET_VIEW_LINES_MAX: usize = 500;
 /// Maximum number of cells in a web client viewport.
 pub const SHEET_VIEW_CELLS_MAX: usize = 20_000;
 
-/// Maximum number of characters displayed per cell in the web app. More would not fit on any screen.
+/// Maximum number of characters displayed per cell in the web app. Longer text would not fit on any screen.
 pub const SHEET_SHOWN_CHARS_MAX: usize = 500;
 
 /// Maximum number of cells in a merged range that count toward its displayed character limit.
@@ -183,8 +187,8 @@ pub const SHEET_SHOWN_NAMES_MAX: usize = 500;
 /// default size.
 pub const SHEET_SIZE_RUNS_MAX: usize = 10_000;
 
-/// Maximum number of cells that one web client action fills, moves or copies. This blocks other users for a
-/// fraction of a second.
+/// Maximum number of cells that a web client can fill, move or copy in one action. An action of this size
+/// blocks other users for a fraction of a second.
 pub const SHEET_ACTION_CELLS_MAX: usize = 100_000;
 
 /// Maximum number of rows or columns that one web client action inserts or deletes.
@@ -210,7 +214,8 @@ pub const FORMULAS_OVER_LIMIT_MAX: usize = 4;
 /// Maximum number of cells per workbook for which conditional format formulas are evaluated.
 pub const RULE_FORMULAS_MAX: usize = 100_000;
 
-/// Maximum CPU time per workbook calculation, in seconds. 100,000 formulas take 31 ms.
+/// Maximum CPU time per workbook calculation, in seconds. For comparison, calculating 100,000 formulas takes
+/// 31 ms.
 pub const CALCULATION_SECONDS_MAX: u64 = 10;
 
 /// Maximum time an action waits for formula results, in seconds. Covers the current calculation plus the next
@@ -258,10 +263,12 @@ pub const FILE_SECONDS_MAX: u64 = 20;
 /// Maximum portion of the file read timeout spent recalculating formulas to compare values, in seconds.
 pub const FILE_COMPARISON_SECONDS_MAX: u64 = 5;
 
-/// Maximum number of formulas annotated because their value differs from the file's.
+/// Maximum number of imported formulas that get a note because their result differs from the value in the
+/// file.
 pub const FILE_NOTED_FORMULAS_MAX: usize = 100;
 
-/// Maximum number of cells annotated because only the file's cached value was kept.
+/// Maximum number of imported cells that get a note because only the cached value from the file was
+/// preserved.
 pub const FILE_NOTED_VALUES_MAX: usize = NOTES_MAX / 10;
 
 /// Maximum number of merged ranges per sheet in a file.
@@ -289,7 +296,7 @@ pub const PRINTED_PAGES_MAX: usize = 200;
 /// Maximum bytes of chart images across a sheet's printed pages.
 pub const PRINTED_PICTURES_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Maximum number of tables per workbook. Every cell edit reads their headers.
+/// Maximum number of tables per workbook. The table headers are read on every cell edit.
 pub const TABLES_MAX: usize = 250;
 
 /// Maximum number of named columns per table.

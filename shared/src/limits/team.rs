@@ -1,9 +1,10 @@
-//! Limits for members, the audit log and document search: `docs/using/sharing.md`.
+//! Limits for members, the audit log and document search. See `docs/using/sharing.md`.
 
 /// Maximum number of members per service, including API clients and removed members.
 pub const MEMBERS_MAX: usize = 5_000;
 
-/// Maximum number of sessions and invitations per member. The one expiring soonest is evicted.
+/// Maximum number of sessions and invitations per member. At the limit, the entry that expires soonest is
+/// evicted.
 pub const MEMBER_PASSES_MAX: usize = 20;
 
 /// Days until a user must sign in again.
@@ -21,7 +22,7 @@ pub const LINK_CHAIN_MAX: usize = 8;
 /// Maximum number of concurrent sign-ins waiting on the identity provider.
 pub const SIGN_INS_MAX: usize = 32;
 
-/// Audit log capacity. The same number of failed sign-ins is kept separately.
+/// Maximum number of entries in the audit log. Failed sign-ins are stored separately, with the same limit.
 pub const AUDIT_ENTRIES_MAX: usize = 100_000;
 
 /// Maximum number of audit log entries per response.

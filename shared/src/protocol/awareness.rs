@@ -17,7 +17,7 @@ pub const OUTDATED_MS: u64 = 30_000;
 /// Idle time before a client resends its state, in milliseconds. Half the timeout, as in y-protocols.
 pub const RENEW_MS: u64 = OUTDATED_MS / 2;
 
-/// The wire state of a removed client.
+/// The state that represents a removed client on the wire.
 const NULL: &str = "null";
 
 /// A peer's view of all client states for one document.
@@ -29,8 +29,8 @@ pub struct Awareness {
 #[derive(Debug, Clone)]
 struct ClientState {
     clock: u64,
-    /// JSON, or `None` once the client has left. Its clock is kept so that a stale message cannot resurrect
-    /// it.
+    /// The state as JSON, or `None` once the client has left. The client's clock is retained so that a stale
+    /// message cannot add the client back.
     state: Option<String>,
     last_seen_ms: u64,
 }
@@ -77,8 +77,8 @@ impl AwarenessEntry<'_> {
         self.state == NULL
     }
 
-    /// Returns true if the state exceeds [`AWARENESS_STATE_BYTES_MAX`]. It is then ignored, but the rest of
-    /// the update still applies.
+    /// Returns true if the state exceeds [`AWARENESS_STATE_BYTES_MAX`]. An oversized state is ignored, but
+    /// the rest of the update is still applied.
     pub fn is_too_long(&self) -> bool {
         self.state.len() > AWARENESS_STATE_BYTES_MAX
     }
@@ -123,7 +123,7 @@ impl Awareness {
         Ok(changes)
     }
 
-    /// Sets the local client's JSON state, or `None` when it leaves. Returns the update to send.
+    /// Sets the local client's JSON state. Pass `None` when the client leaves. Returns the update to send.
     pub fn set(&mut self, own: ClientId, state: Option<String>, now_ms: u64) -> Vec<u8> {
         // Start at 1: y-protocols gives unknown clients clock 0, so a state with that clock would not be new.
         let clock = self.clients.get(&own).map_or(1, |entry| next(entry.clock));
@@ -258,7 +258,7 @@ impl Awareness {
 ///
 /// # Errors
 ///
-/// [`AwarenessError`] if the update is malformed, has trailing bytes, or lists more than
+/// Returns [`AwarenessError`] if the update is malformed, has trailing bytes, or lists more than
 /// [`AWARENESS_CLIENTS_MAX`] clients.
 pub fn decode(update: &[u8]) -> Result<Vec<AwarenessEntry<'_>>, AwarenessError> {
     let mut reader = Lib0Reader::new(update);
@@ -301,7 +301,7 @@ fn encode_entries(entries: &[(ClientId, &ClientState)]) -> Vec<u8> {
     encode(&reports)
 }
 
-/// The next clock. Saturates at the maximum, because no peer could decode a higher one.
+/// Returns the next clock value. Saturates at the maximum, because peers cannot decode a higher value.
 fn next(clock: u64) -> u64 {
     (clock + 1).min(NUMBER_MAX)
 }

@@ -23,7 +23,7 @@ fn encoding_matches_y_protocols() {
 }
 
 #[test]
-fn higher_clock_wins_and_null_wins_ties() {
+fn higher_clock_wins_and_null_state_wins_when_clocks_are_equal() {
     let mut awareness = Awareness::new();
     let added = awareness.apply(&state_update(BEN, 5, "1"), Some(ANA), 0).unwrap();
     assert_eq!(added.added, [BEN]);
@@ -85,7 +85,7 @@ fn inactive_client_expires_after_30s_and_is_purged_later() {
 }
 
 #[test]
-fn oversized_state_is_skipped_and_the_rest_applied() {
+fn oversized_state_is_skipped_but_other_states_are_applied() {
     let long = "x".repeat(AWARENESS_STATE_BYTES_MAX + 1);
     let reports = [
         AwarenessEntry { client: ANA, clock: 1, state: &long },
@@ -97,7 +97,7 @@ fn oversized_state_is_skipped_and_the_rest_applied() {
 }
 
 #[test]
-fn only_large_states_count_toward_the_budget() {
+fn only_large_awareness_states_count_toward_the_size_limit() {
     let mut awareness = Awareness::new();
     let picture = "x".repeat(AWARENESS_STATE_BYTES_MAX);
     for client in 0..100 {

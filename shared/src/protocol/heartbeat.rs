@@ -39,7 +39,7 @@ pub fn parts(message: &[u8]) -> impl Iterator<Item = Bytes> {
     message.chunks(PART_BYTES_MAX).map(|part| [&[PART], part].concat().into())
 }
 
-/// A message of more than [`MESSAGE_BYTES_MAX`] bytes.
+/// The error returned when a message exceeds [`MESSAGE_BYTES_MAX`] bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the message exceeds the limit of {MESSAGE_BYTES_MAX} bytes")]
 pub struct TooLong;
@@ -49,7 +49,7 @@ pub struct TooLong;
 pub struct MessageAssembler(BytesMut);
 
 impl MessageAssembler {
-    /// Consumes a binary frame. Returns the message it completes, if any.
+    /// Processes a binary frame. Returns the reassembled message if this frame completes it.
     ///
     /// # Errors
     /// Fails if the combined fragments exceed the message size limit.

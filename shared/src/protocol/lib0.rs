@@ -45,7 +45,7 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if no byte is left.
+    /// Returns [`Lib0Error::End`] at the end of the input.
     #[inline]
     pub fn byte(&mut self) -> Result<u8, Lib0Error> {
         let byte = *self.bytes.get(self.at).ok_or(Lib0Error::End)?;
@@ -57,7 +57,7 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if the number is truncated, [`Lib0Error::Number`] if it is too large.
+    /// Returns [`Lib0Error::End`] if the number is truncated, or [`Lib0Error::Number`] if it is too large.
     #[inline]
     pub fn number(&mut self) -> Result<u64, Lib0Error> {
         let first = self.byte()?;
@@ -71,7 +71,7 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if the number is truncated, [`Lib0Error::Number`] if it is too large.
+    /// Returns [`Lib0Error::End`] if the number is truncated, or [`Lib0Error::Number`] if it is too large.
     #[inline]
     pub fn number_u32(&mut self) -> Result<u32, Lib0Error> {
         u32::try_from(self.number()?).map_err(|_| Lib0Error::Number)
@@ -81,8 +81,8 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if the remaining input is too short for that many elements, [`Lib0Error::Number`]
-    /// if the count is too large.
+    /// Returns [`Lib0Error::End`] if the remaining input is too short for that many elements, or
+    /// [`Lib0Error::Number`] if the count is too large.
     #[inline]
     pub fn count(&mut self, size: usize) -> Result<usize, Lib0Error> {
         let count = usize::try_from(self.number()?).map_err(|_| Lib0Error::Number)?;
@@ -93,7 +93,7 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if fewer bytes are left.
+    /// Returns [`Lib0Error::End`] if fewer than `len` bytes remain.
     #[inline]
     pub fn take(&mut self, len: usize) -> Result<&'a [u8], Lib0Error> {
         let rest = self.bytes.get(self.at..).ok_or(Lib0Error::End)?;
@@ -106,7 +106,8 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if the input is truncated, [`Lib0Error::Number`] if the length is too large.
+    /// Returns [`Lib0Error::End`] if the input is truncated, or [`Lib0Error::Number`] if the length is too
+    /// large.
     #[inline]
     pub fn byte_string(&mut self) -> Result<&'a [u8], Lib0Error> {
         let len = self.count(1)?;
@@ -117,7 +118,8 @@ impl<'a> Lib0Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::Utf8`] if the text is not valid UTF-8, and the errors of [`Self::byte_string`].
+    /// Returns [`Lib0Error::Utf8`] if the text is not valid UTF-8. Also returns any error from
+    /// [`Self::byte_string`].
     #[inline]
     pub fn text(&mut self) -> Result<&'a str, Lib0Error> {
         std::str::from_utf8(self.byte_string()?).map_err(|_| Lib0Error::Utf8)
@@ -176,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn count_is_bounded_by_remaining_bytes() {
+    fn element_count_cannot_exceed_remaining_bytes() {
         let mut out = Vec::new();
         write_number(&mut out, 1_000_000);
         out.extend_from_slice(&[0; 10]);

@@ -35,15 +35,15 @@ pub enum Message<'a> {
     Awareness(&'a [u8]),
     /// A request for the awareness states of all clients.
     QueryAwareness,
-    /// The server denied access, with the reason.
+    /// The server denied access for the given reason.
     PermissionDenied(&'a str),
     /// Reports which of this connection's edits are *saved*, meaning on disk and on a replica. Sent only to
     /// clients that opt in (`?saved=1`).
     Saved {
         /// The clocks of the saved edits. Yjs deletions have no clock, so the vector does not cover them.
         vector: StateVector,
-        /// Total number of this connection's [`Message::Update`]s that are saved. They are saved in send
-        /// order, so this covers deletions too.
+        /// Total number of [`Message::Update`]s from this connection that have been saved. Updates are saved
+        /// in the order they were sent, so the count also covers deletions.
         edits: u64,
     },
     /// The client's document permissions: `people::Access` from `rustidocs-document`, as JSON. The service
@@ -83,8 +83,8 @@ impl<'a> Message<'a> {
     ///
     /// # Errors
     ///
-    /// [`InvalidMessage::TooLong`] if it has more than [`MESSAGE_BYTES_MAX`] bytes, and the errors of
-    /// [`Self::decode_long`].
+    /// Returns [`InvalidMessage::TooLong`] if the message exceeds [`MESSAGE_BYTES_MAX`] bytes. Also returns
+    /// any error from [`Self::decode_long`].
     pub fn decode(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
         let (frame, _) = split_author(frame);
         if frame.len() > MESSAGE_BYTES_MAX {
@@ -97,8 +97,8 @@ impl<'a> Message<'a> {
     ///
     /// # Errors
     ///
-    /// [`InvalidMessage::Kind`] for an unknown kind, [`InvalidMessage::Encoding`] if the message is
-    /// malformed, [`InvalidMessage::Trailing`] if bytes follow it.
+    /// Returns [`InvalidMessage::Kind`] if the message type is unknown, [`InvalidMessage::Encoding`] if the
+    /// message is malformed, or [`InvalidMessage::Trailing`] if it has trailing bytes.
     pub fn decode_long(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
         let mut reader = Lib0Reader::new(frame);
         let message = match reader.number()? {
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn author_suffix_is_allowed_only_on_the_channel() {
+    fn author_suffix_is_allowed_only_in_pubsub_messages() {
         let payload = with_author(&[0, 0], br#"{"name":"Ana"}"#);
         assert_eq!(split_author(&payload), (&[0, 2, 2, 0, 0][..], &br#"{"name":"Ana"}"#[..]));
         assert_eq!(Message::decode(&payload), Ok(Message::Update(&[0, 0])));

@@ -6,7 +6,7 @@
 //! # Layout
 //!
 //! - [`message`]: the messages and their encoding.
-//! - [`state_vector`]: the known edits of each client. *Saved* messages use it too.
+//! - [`state_vector`]: tracks which edits have been received from each client. Also used in *saved* messages.
 //! - [`awareness`]: active clients and their carets, following y-protocols.
 //! - [`heartbeat`]: WebSocket heartbeats.
 //! - [`lib0`]: bounds-checked lib0 encoding of numbers, byte strings and text.

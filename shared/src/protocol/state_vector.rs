@@ -77,7 +77,8 @@ impl StateVector {
     ///
     /// # Errors
     ///
-    /// [`Lib0Error::End`] if the input is truncated, [`Lib0Error::Number`] if a number is too large.
+    /// Returns [`Lib0Error::End`] if the input is truncated, or [`Lib0Error::Number`] if a number is too
+    /// large.
     pub fn decode(bytes: &[u8]) -> Result<StateVector, Lib0Error> {
         let mut reader = Lib0Reader::new(bytes);
         let mut vector = StateVector::new();

@@ -23,7 +23,8 @@ pub struct BoundaryScanner {
 pub enum BoundaryStatus {
     /// The reply is complete and has this many bytes.
     End(usize),
-    /// The reply is incomplete. Retry when the buffer holds this many bytes. The sender controls this number.
+    /// The reply is incomplete. Retry when the buffer contains this many bytes. The number comes from the
+    /// sender and is untrusted.
     Needs(usize),
 }
 
@@ -39,7 +40,7 @@ impl BoundaryScanner {
     ///
     /// # Errors
     ///
-    /// [`ProtocolError`] if the reply is malformed, too large or nested too deeply.
+    /// Returns [`ProtocolError`] if the reply is malformed, too large or nested too deeply.
     pub fn find(&mut self, buf: &[u8], protocol: Protocol) -> Result<BoundaryStatus, ProtocolError> {
         while let Some(due) = self.due.last_mut() {
             let (next, inside) = match element(buf, self.at, protocol)? {
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_hostile_replies() {
+    fn rejects_malicious_replies() {
         assert_eq!(end(&b"*1\r\n".repeat(100_000)), Err(ProtocolError::ReplyTooDeep));
         assert_eq!(end(b"*9999999999999999999\r\n"), Err(ProtocolError::ReplyTooLong));
         assert_eq!(end(b"$999999999999\r\n"), Err(ProtocolError::BulkLength));

@@ -28,7 +28,7 @@ pub enum ProtocolError {
     /// An inline request is too long.
     #[error("Protocol error: too big inline request")]
     InlineTooLong,
-    /// An inline request has an unclosed quote, or one that closes mid-word.
+    /// An inline request has an unclosed quote, or a closing quote in the middle of an argument.
     #[error("Protocol error: unbalanced quotes in request")]
     UnbalancedQuotes,
     /// The first byte of a reply is not a known type.

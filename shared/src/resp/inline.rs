@@ -1,18 +1,19 @@
-//! Splits an inline request into words, like redis-server and redis-cli.
+//! Splits an inline request into arguments, as redis-server and redis-cli do.
 //!
-//! Words are separated by spaces, and may be quoted. `"…"` allows the escapes `\n \r \t \b \a \\ \"` and
-//! `\xHH`, and `'…'` allows only `\'`. A space must follow a closing quote.
+//! Arguments are separated by spaces and may be quoted. `"…"` allows the escapes `\n \r \t \b \a \\ \"` and
+//! `\xHH`, and `'…'` allows only `\'`. A closing quote must be followed by a space.
 
 use std::ops::Range;
 
 use super::error::ProtocolError;
 
-/// Splits a line into words, writing the unescaped words to `scratch` and their ranges to `args`. Clears both
-/// first. An empty line has no words.
+/// Splits a line into arguments, writing the unescaped bytes to `scratch` and their ranges to `args`. Both
+/// buffers are cleared first. An empty line yields no arguments.
 ///
 /// # Errors
 ///
-/// [`ProtocolError::UnbalancedQuotes`] if a quote is not closed, or a closing quote does not end its word.
+/// Returns [`ProtocolError::UnbalancedQuotes`] if a quote is not closed, or is closed in the middle of an
+/// argument.
 pub fn split(line: &[u8], scratch: &mut Vec<u8>, args: &mut Vec<Range<usize>>) -> Result<(), ProtocolError> {
     scratch.clear();
     args.clear();
@@ -25,7 +26,7 @@ pub fn split(line: &[u8], scratch: &mut Vec<u8>, args: &mut Vec<Range<usize>>) -
     Ok(())
 }
 
-/// Appends the first word to `out`. Returns the rest of the line.
+/// Appends the first argument to `out` and returns the rest of the line.
 fn word<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Result<&'a [u8], ProtocolError> {
     loop {
         match rest {
@@ -108,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn splitting_matches_redis_server() {
+    fn argument_splitting_matches_redis() {
         for (line, expected) in [
             (&b""[..], &[][..]),
             (b"   ", &[]),

@@ -44,8 +44,8 @@ impl ReplyDecoder {
     ///
     /// # Errors
     ///
-    /// [`ProtocolError`] if the reply is malformed, too large or nested too deeply. The connection cannot be
-    /// used after that.
+    /// Returns [`ProtocolError`] if the reply is malformed, too large or nested too deeply. The connection
+    /// cannot be used after that.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<Value>, ProtocolError> {
         self.find(buf)?.map(|end| self.take(buf, end)).transpose()
     }
@@ -55,7 +55,7 @@ impl ReplyDecoder {
     ///
     /// # Errors
     ///
-    /// [`ProtocolError`] if the reply is malformed, too large or nested too deeply.
+    /// Returns [`ProtocolError`] if the reply is malformed, too large or nested too deeply.
     #[inline]
     pub fn find(&mut self, buf: &[u8]) -> Result<Option<usize>, ProtocolError> {
         if buf.len() < self.needed {
@@ -73,7 +73,7 @@ impl ReplyDecoder {
     ///
     /// # Errors
     ///
-    /// [`ProtocolError`] if these bytes are not a complete, valid reply.
+    /// Returns [`ProtocolError`] if these bytes are not a complete, valid reply.
     pub fn take(&self, buf: &mut BytesMut, end: usize) -> Result<Value, ProtocolError> {
         if let Some(value) = decode_short(&buf[..end]) {
             buf.advance(end);
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn map_preserves_server_order() {
+    fn map_reply_preserves_entry_order() {
         let values = decode_all(Protocol::Resp3, b"%3\r\n+c\r\n:1\r\n+a\r\n:2\r\n+b\r\n:3\r\n").unwrap();
         let keys: Vec<_> = values[0].clone().into_pairs().unwrap().into_iter().map(|(k, _)| k).collect();
         assert_eq!(keys.iter().map(|k| k.as_str().unwrap()).collect::<Vec<_>>(), ["c", "a", "b"]);

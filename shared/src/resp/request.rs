@@ -24,7 +24,8 @@ use crate::limits::{
 pub enum DecodedRequest {
     /// The request is incomplete. Try again when the buffer holds at least `needed` bytes.
     ///
-    /// The sender controls this number. Grow the buffer as bytes arrive instead of preallocating it.
+    /// This number comes from the sender and is untrusted. Grow the buffer as bytes arrive instead of
+    /// preallocating it.
     Incomplete {
         /// Number of bytes, always greater than the length of the buffer.
         needed: usize,
@@ -91,7 +92,7 @@ impl RequestLimits {
 ///
 /// # Errors
 ///
-/// [`ProtocolError`] if the request is malformed or exceeds the length or argument limit.
+/// Returns [`ProtocolError`] if the request is malformed or exceeds the length or argument limit.
 pub fn decode(buf: &[u8], args: &mut Vec<Range<usize>>) -> Result<DecodedRequest, ProtocolError> {
     decode_with_limits(&RequestLimits::AUTHENTICATED, buf, args)
 }
@@ -100,7 +101,7 @@ pub fn decode(buf: &[u8], args: &mut Vec<Range<usize>>) -> Result<DecodedRequest
 ///
 /// # Errors
 ///
-/// [`ProtocolError`] if the request is malformed or exceeds the length or argument limit.
+/// Returns [`ProtocolError`] if the request is malformed or exceeds the length or argument limit.
 pub fn decode_with_limits(
     bounds: &RequestLimits,
     buf: &[u8],
@@ -117,7 +118,7 @@ pub fn decode_with_limits(
 /// Length of the shortest bulk string, `$0\r\n\r\n`.
 const BULK_BYTES_MIN: usize = 6;
 
-/// Longest valid length line: a sign, 19 digits, CR.
+/// Maximum size of a valid length line, which consists of a sign, 19 digits and a CR.
 const LENGTH_LINE_BYTES_MAX: usize = 21;
 
 fn array(
@@ -165,9 +166,9 @@ fn array(
     Ok(DecodedRequest::Request { consumed: at })
 }
 
-/// Returns the buffer length at which to retry decoding a request of at least `least` bytes. A short request
-/// is retried after one more byte, so errors surface immediately. A large request is retried once the buffer
-/// has grown by 25%.
+/// Returns the buffer length at which to retry decoding a request whose minimum size is `least` bytes. A
+/// short request is retried after one more byte, so errors surface immediately. A large request is retried
+/// once the buffer has grown by 25%.
 fn retry_threshold(buf: &[u8], least: usize) -> usize {
     const SHORT_BYTES: usize = 16 * 1024;
     let growth = if buf.len() < SHORT_BYTES { 0 } else { buf.len() / 4 };
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_point_into_the_buffer() {
+    fn parsed_arguments_borrow_from_the_input_buffer() {
         let bytes = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n*1\r\n";
         assert_eq!(decode_args(bytes), Ok((vec![b"GET".to_vec(), b"k".to_vec()], 20)));
     }
@@ -306,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn chunked_request_avoids_excessive_rescanning() {
+    fn request_received_in_chunks_is_not_rescanned_excessively() {
         let mut bytes = b"*1000000\r\n".to_vec();
         bytes.extend_from_slice(&b"$1\r\nx\r\n".repeat(1_000_000));
         let (mut have, mut walked, mut args) = (0, 0, Vec::new());

@@ -28,9 +28,9 @@ pub enum Value {
     Verbatim([u8; 3], Bytes),
     /// An array.
     Array(Vec<Value>),
-    /// A map, in server order. RESP2 sends a flat array.
+    /// A map, with entries in the order the server sent them. RESP2 encodes it as a flat array.
     Map(Vec<(Value, Value)>),
-    /// A set, in server order. RESP2 sends an array.
+    /// A set, with members in the order the server sent them. RESP2 encodes it as an array.
     Set(Vec<Value>),
     /// A push: unsolicited data, such as pub/sub messages. RESP2 sends an array.
     Push(Vec<Value>),
@@ -133,7 +133,7 @@ impl Value {
     ///
     /// # Errors
     ///
-    /// The [`ServerError`] of a [`Value::Error`].
+    /// Returns the contained [`ServerError`] if the value is a [`Value::Error`].
     pub fn into_result(self) -> Result<Value, ServerError> {
         match self {
             Value::Error(error) => Err(error),

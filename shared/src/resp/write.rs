@@ -1,6 +1,6 @@
 //! Appends replies and requests to a buffer (`Vec<u8>` or `BytesMut`).
 //!
-//! Types that RESP2 lacks are encoded as in redis-server:
+//! Types that do not exist in RESP2 are encoded the same way as in redis-server:
 //!
 //! - a map as an array of keys and values
 //! - a set or a push as an array
@@ -61,8 +61,8 @@ pub fn null<B: BufMut>(out: &mut B, protocol: Protocol) {
     });
 }
 
-/// Writes a null array, as for an aborted transaction or a blocking read that found nothing. In RESP2 this is
-/// `*-1`.
+/// Writes a null array, such as the reply to an aborted transaction or to a blocking read that found no data.
+/// In RESP2 this is `*-1`.
 pub fn null_array<B: BufMut>(out: &mut B, protocol: Protocol) {
     out.put_slice(match protocol {
         Protocol::Resp2 => b"*-1\r\n",
@@ -89,7 +89,7 @@ pub fn set<B: BufMut>(out: &mut B, protocol: Protocol, count: usize) {
     header(out, if protocol == Protocol::Resp3 { b'~' } else { b'*' }, count);
 }
 
-/// Writes a push header for `count` values, as for a pub/sub message.
+/// Writes the header of a push with `count` values, such as a pub/sub message.
 pub fn push<B: BufMut>(out: &mut B, protocol: Protocol, count: usize) {
     header(out, if protocol == Protocol::Resp3 { b'>' } else { b'*' }, count);
 }

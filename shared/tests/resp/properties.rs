@@ -1,4 +1,4 @@
-//! Tests properties of RESP that hold for any bytes.
+//! Tests RESP properties that must hold for arbitrary input.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -112,7 +112,7 @@ proptest! {
     }
 
     #[test]
-    fn request_decoding_matches_redis_protocol(bytes in prop_oneof![resp_like(), requests()]) {
+    fn request_decoding_matches_the_redis_protocol_crate(bytes in prop_oneof![resp_like(), requests()]) {
         resp_properties::requests_agree_with_redis_protocol(&bytes);
     }
 

@@ -11,9 +11,10 @@ pub enum ModelAction {
     Write(CopyId),
     /// The primary's log is synced.
     Sync(CopyId),
-    /// A node receives an epoch's stream up to an offset, syncs it, and acknowledges it.
+    /// A node receives an epoch's replication stream up to an offset, syncs the data to disk, and
+    /// acknowledges it.
     Receive(CopyId, Epoch, usize),
-    /// A node learns of a higher epoch's primary through gossip.
+    /// A node discovers a primary with a higher epoch through gossip.
     Learn(CopyId, Epoch),
     /// The primary confirms all safely replicated writes as *saved*.
     AnswerSaved(CopyId),

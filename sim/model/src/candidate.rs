@@ -1,4 +1,4 @@
-//! Elections: a node becomes a candidate, and then primary.
+//! Elections, in which a node becomes a candidate and is then promoted to primary.
 
 use crate::config::{Config, ProtocolFault};
 use crate::ids::{CopyId, VOTERS};

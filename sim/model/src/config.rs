@@ -35,7 +35,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// Bounds that allow no events.
+    /// A configuration in which no events are allowed.
     pub const QUIET: Config = Config {
         copies: 2,
         writes: 0,
@@ -52,12 +52,12 @@ impl Config {
         relaxed: None,
     };
 
-    /// The same bounds with an injected fault.
+    /// Returns a copy of this configuration with the given fault injected.
     pub const fn with(self, fault: ProtocolFault) -> Config {
         Config { fault: Some(fault), ..self }
     }
 
-    /// The same bounds without this rule.
+    /// Returns a copy of this configuration with the given rule disabled.
     pub const fn without(self, rule: RelaxedRule) -> Config {
         Config { relaxed: Some(rule), ..self }
     }
@@ -70,8 +70,8 @@ impl Config {
         }
     }
 
-    /// The election epoch that an epoch belongs to. With [`RestartPolicy::NewHistory`], each election spans
-    /// two epochs.
+    /// Maps an epoch to the epoch in which its primary was elected. With [`RestartPolicy::NewHistory`], each
+    /// election spans two epochs.
     pub(crate) fn voted_epoch(&self, epoch: Epoch) -> Epoch {
         match self.restart {
             RestartPolicy::ElectedAgain => epoch,
@@ -93,9 +93,10 @@ impl Config {
 pub enum RestartPolicy {
     /// The primary serves no requests until it is elected again, like any other node in the in-sync set.
     ElectedAgain,
-    /// The primary resumes immediately in its epoch with a new replication history, at most once, and waits
-    /// for the same replicas as before. A replica with more data rejects the new history. Under this policy,
-    /// elections use odd epochs, and the following even epoch represents the second history.
+    /// The primary immediately resumes its epoch with a new replication history, and waits for the same
+    /// replicas as before. It can do this only once. A replica that has more data rejects the new history.
+    /// Under this policy, elections use odd epochs, and the following even epoch represents the second
+    /// history.
     NewHistory,
 }
 
@@ -148,7 +149,7 @@ pub enum ProtocolFault {
     VoterForgetsPromise,
 }
 
-/// A useful rule that no invariant depends on.
+/// A protocol rule that is useful but not required by any invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RelaxedRule {
     /// A candidate keeps acknowledging the old primary until it is promoted.

@@ -39,7 +39,7 @@ pub(crate) fn lose_data(config: &Config, state: &mut ModelState, copy: CopyId) {
 }
 
 /// Restarts a node, clearing its in-memory state. A primary resumes with its current log if
-/// [`Config::restart`] allows it, or under the fault `goes_on`.
+/// [`Config::restart`] allows it, or if the fault given in `goes_on` is injected.
 fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: ProtocolFault) {
     let node = state.copy_mut(copy);
     let (was_primary, epoch) = (node.is_primary, node.config_epoch);

@@ -9,7 +9,7 @@ use crate::state::{ModelState, epochs};
 
 /// A saved write survives a failover.
 pub const FAILOVER: &str = "a failover keeps a saved write";
-/// After a failover, the new primary replies *saved* too.
+/// After a failover, the new primary also confirms a write as *saved*.
 pub const SAVED_AFTER_FAILOVER: &str = "the new primary acknowledges a write as saved";
 /// The in-sync set shrank, and a write was saved without waiting for the removed node.
 pub const SHRINK: &str = "a write is saved after a copy leaves the in-sync set";
@@ -74,7 +74,7 @@ fn has_saved(state: &ModelState, id: CopyId) -> bool {
     state.copy(id).log.starts_with(&state.saved) && !state.saved.is_empty()
 }
 
-/// Returns true if a saved entry has this epoch.
+/// Returns true if any entry from this epoch has been saved.
 fn saved_in(state: &ModelState, epoch: u8) -> bool {
     state.saved.entries().iter().any(|entry| entry.epoch == epoch)
 }

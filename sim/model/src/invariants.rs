@@ -48,7 +48,7 @@ fn primary_has_all_saved_writes(_: &Config, state: &ModelState) -> bool {
     kept && !state.broken.elected_without_saved
 }
 
-/// No two primaries reply *saved* for different writes at the same position.
+/// Two primaries never confirm different writes as *saved* at the same log position.
 fn one_saved_write_per_position(_: &Config, state: &ModelState) -> bool {
     !state.broken.saved_twice
 }
@@ -74,8 +74,8 @@ fn in_sync_logs_agree(config: &Config, state: &ModelState) -> bool {
 
 /// No node in the newest epoch's in-sync set removes a saved entry from its log.
 ///
-/// A node outside the in-sync set may remove saved entries. If the primary of a higher epoch makes it drop an
-/// entry, the next primary may have acknowledged that entry without waiting for this node.
+/// A node outside the in-sync set may remove saved entries. It can drop an entry to match a primary with a
+/// higher epoch, and the next primary may then acknowledge that same entry without waiting for the node.
 fn saved_writes_are_never_truncated(_: &Config, state: &ModelState) -> bool {
     !state.broken.saved_cut
 }

@@ -4,8 +4,8 @@ use std::fmt;
 
 use crate::ids::{COPIES_MAX, CopyId};
 
-/// A set of logs, each identified by node and data directory generation. A node that restarts empty gets a
-/// new generation, so it is in no previously recorded set.
+/// A set of logs, each identified by its node and data directory generation. A node that restarts without its
+/// data gets a new generation, so it is not a member of any previously recorded set.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Isr(u8);
 
@@ -35,7 +35,7 @@ impl Isr {
         Isr(self.0 | other.0)
     }
 
-    /// The logs in the set: node and generation.
+    /// Returns the logs in the set as (node, generation) pairs.
     pub fn logs(self) -> impl Iterator<Item = (CopyId, u8)> {
         let all = (0..COPIES_MAX as u8).flat_map(|copy| [(CopyId(copy), 0), (CopyId(copy), 1)]);
         all.filter(move |&(copy, generation)| self.contains(copy, generation))

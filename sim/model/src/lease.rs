@@ -18,8 +18,8 @@ pub(crate) fn can_promise(config: &Config, state: &ModelState, voter: VoterId, p
         && node.config_epoch >= v.min_accepted_epoch(config, ProtocolFault::PromisesAfterVoting)
 }
 
-/// A voter's reply to the primary's ping arrives in time. (A late reply grants no lease, and only makes the
-/// voter withhold its vote for a while.)
+/// Grants a lease when a voter's reply to the primary's ping arrives in time. (A late reply does not grant a
+/// lease. It only causes the voter to withhold its vote temporarily.)
 pub(crate) fn promise(state: &mut ModelState, voter: VoterId, primary: CopyId) {
     let epoch = state.copy(primary).config_epoch;
     let v = state.voter_mut(voter);
@@ -49,8 +49,8 @@ pub(crate) fn freeze(state: &mut ModelState, primary: CopyId) {
     state.copy_mut(primary).frozen = true;
 }
 
-/// Resumes a paused primary. It checks its clock before serving anything, so it needs fresh replies from a
-/// majority.
+/// Resumes a paused primary. The primary checks its clock first, so it cannot serve requests until it has
+/// received fresh replies from a majority.
 pub(crate) fn wake(config: &Config, state: &mut ModelState, primary: CopyId) {
     let node = state.copy_mut(primary);
     node.frozen = false;

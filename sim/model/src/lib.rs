@@ -1,5 +1,5 @@
-//! A model of replication and failover in one shard, and of elections across three. The checker explores
-//! every interleaving.
+//! A model of replication and failover within one shard, and of elections across three shards. The checker
+//! explores every interleaving.
 //!
 //! The shard has the nodes P1 (the first primary), R1, and in some checks R2. The primaries of two other
 //! shards vote. A [`Config`] bounds the number of steps. The [`invariants`] must hold after each step.
@@ -11,7 +11,7 @@
 //! - [`state`], [`log`], [`isr`], [`ids`]: the state of the nodes. [`messages`]: the messages.
 //! - `primary`, `replica`, `candidate`, `voter`, `lease`, `read`, `disk`: the rules. Each step has a
 //!   condition and an effect.
-//! - [`action`], `model`: the steps, for the checker.
+//! - [`action`], `model`: the steps that the checker explores.
 //! - [`invariants`]: rules that must always hold. [`goals`]: states that must be reachable.
 //! - [`shard_votes`]: a second model, in which the voters are elected too.
 

@@ -1,4 +1,4 @@
-//! The log of one shard. In the model it is very short.
+//! A shard's replication log, which the model limits to a few entries.
 
 use std::hash::{Hash, Hasher};
 
@@ -51,7 +51,8 @@ impl Log {
         &self.entries[..self.len()]
     }
 
-    /// Appends an entry. Does nothing if the log is full, which the write bound prevents.
+    /// Appends an entry. Does nothing if the log is full, but the limit on writes ensures that this never
+    /// happens.
     pub fn push(&mut self, entry: LogEntry) {
         if let Some(place) = self.entries.get_mut(usize::from(self.len)) {
             *place = entry;
@@ -59,7 +60,8 @@ impl Log {
         }
     }
 
-    /// The first `len` entries. The rest are zeroed, because equal logs must be equal states.
+    /// Returns the first `len` entries. The remaining entries are zeroed so that equal logs produce identical
+    /// model states.
     pub fn prefix(mut self, len: usize) -> Log {
         for entry in self.entries.iter_mut().skip(len) {
             *entry = LogEntry::default();

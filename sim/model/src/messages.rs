@@ -22,7 +22,8 @@ pub struct VoteRequest {
     pub generation: u8,
 }
 
-/// All messages of one epoch, except the voters', which are kept in each voter's state.
+/// All messages sent in one epoch. Messages from voters are excluded because they are stored in each voter's
+/// state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EpochMessages {
     /// The candidates' requests for votes.
@@ -34,7 +35,8 @@ pub struct EpochMessages {
     pub elected: u8,
     /// The primary that streams in this epoch.
     pub primary: Option<CopyId>,
-    /// The longest log that was streamed. Every prefix of at least `inherited` entries was sent too.
+    /// The longest log that the primary has streamed. Every prefix with at least `inherited` entries has also
+    /// been sent.
     pub stream: Log,
     /// Length of the primary's log when it was elected.
     pub inherited: u8,

@@ -1,4 +1,5 @@
-//! A serving primary: accepts and syncs writes, maintains the in-sync set, and replies *saved*.
+//! The behavior of an active primary, which accepts and syncs writes, maintains the in-sync set, and confirms
+//! writes as *saved*.
 
 use crate::config::{Config, ProtocolFault};
 use crate::ids::CopyId;
@@ -34,9 +35,9 @@ pub(crate) fn sync(state: &mut ModelState, primary: CopyId) {
 
 /// The in-sync sets that a primary may propose now.
 ///
-/// Only one proposal can be pending: a majority must record it before the next. A set contains the primary,
-/// plus nodes that have acknowledged, in this epoch, every write that the primary inherited or confirmed to a
-/// client.
+/// Only one proposal can be pending at a time, so a majority must record it before the next is made. A
+/// proposed set contains the primary and nodes that have caught up in this epoch. A node has caught up once
+/// it has acknowledged every write that the primary inherited or confirmed to a client.
 pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) -> Vec<Isr> {
     let node = state.copy(primary);
     if !node.is_serving() || state.spent.isr_changes >= config.isr_changes {
@@ -68,14 +69,15 @@ pub(crate) fn propose(state: &mut ModelState, primary: CopyId, set: Isr) {
     sent.sets[version] = set;
 }
 
-/// An epoch's in-sync set: the newest one recorded by a majority, or [`first_set`] until there is one.
+/// Returns the newest in-sync set that a majority has recorded in an epoch, or [`first_set`] if none has been
+/// recorded yet.
 pub(crate) fn committed(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
     let recorded = state.sent(epoch).sets[state.recorded_version(epoch)];
     if recorded.is_empty() { first_set(config, state, epoch) } else { recorded }
 }
 
-/// The nodes whose acknowledgment an epoch's primary needs, with their offsets: every node that could be
-/// elected under a set that voters may have recorded.
+/// Returns the nodes that must acknowledge writes from an epoch's primary, along with their offsets. This
+/// includes every node that could be elected based on an in-sync set that voters may have recorded.
 ///
 /// These are the members of the committed and pending sets. Only acknowledgments for the log listed in the
 /// set count.

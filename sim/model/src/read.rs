@@ -34,8 +34,9 @@ pub(crate) fn confirm(state: &mut ModelState, copy: CopyId) {
     }
 }
 
-/// Returns true if the read can be served. Every node required for *saved* must have confirmed since the read
-/// began, and must have everything the primary inherited.
+/// Returns true if the read can be served. Every node that must acknowledge a *saved* write has to have
+/// confirmed the primary since the read began. Each of those nodes must also have all the entries that the
+/// primary inherited.
 pub(crate) fn can_reply(config: &Config, state: &ModelState) -> bool {
     let Some(read) = state.read else { return false };
     let node = state.copy(read.copy);

@@ -1,4 +1,4 @@
-//! A replica: follows a primary, truncates its log, and acknowledges.
+//! The behavior of a replica, which follows a primary, truncates its own log, and acknowledges writes.
 
 use crate::config::{Config, ProtocolFault, RelaxedRule};
 use crate::ids::CopyId;
@@ -6,8 +6,8 @@ use crate::log::{Epoch, Log};
 use crate::primary::committed;
 use crate::state::ModelState;
 
-/// Returns true if a node accepts an epoch's primary. The epoch must be at least the node's known config
-/// epoch and, for a candidate, its election epoch.
+/// Returns true if a node accepts an epoch's primary. The epoch must not be lower than the node's config
+/// epoch or, if the node is a candidate, its election epoch.
 fn accepts_primary(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
     let node = state.copy(copy);
     let is_candidate_above = node.is_candidate && epoch < node.current_epoch;
@@ -19,7 +19,8 @@ fn is_reachable(state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
     !state.copy(copy).frozen && state.sent(epoch).primary.is_some_and(|primary| primary != copy)
 }
 
-/// Returns true if a node can learn of a higher epoch's primary through gossip. Its log does not change.
+/// Returns true if a node can discover a primary with a higher epoch through gossip. This does not change the
+/// node's log.
 pub(crate) fn can_learn(config: &Config, state: &ModelState, copy: CopyId, epoch: Epoch) -> bool {
     is_reachable(state, copy, epoch)
         && epoch > state.copy(copy).config_epoch
@@ -49,10 +50,11 @@ pub(crate) fn receivable_offsets(
     (usize::from(sent.inherited)..=sent.stream.len()).collect()
 }
 
-/// Receives an epoch's stream up to an offset, syncs the new part, and acknowledges it.
+/// Receives an epoch's replication stream up to an offset, syncs the new entries to disk, and acknowledges
+/// them.
 ///
-/// The node truncates its log to the common prefix. It can only truncate entries from lower epochs, because
-/// only a higher epoch's primary may drop them.
+/// The node truncates its log to the common prefix. Only entries from lower epochs can be truncated, because
+/// only a primary with a higher epoch is allowed to discard an entry.
 pub(crate) fn receive(config: &Config, state: &mut ModelState, copy: CopyId, epoch: Epoch, offset: usize) {
     if !accepts_primary(config, state, copy, epoch) {
         // `ProtocolFault::AckToOldEpoch`: the node acknowledges only its offset, like `REPLCONF ACK`.

@@ -41,12 +41,12 @@ pub struct CopyState {
     pub current_epoch: Epoch,
     /// `configEpoch`, stored on disk: the epoch of the newest primary known to this node.
     pub config_epoch: Epoch,
-    /// True for a candidate in `current_epoch`. In memory only.
+    /// True if the node is a candidate in `current_epoch`. This flag is not persisted.
     pub is_candidate: bool,
-    /// True for the primary of `config_epoch`. In memory only.
+    /// True if the node is the primary for `config_epoch`. This flag is not persisted.
     pub is_primary: bool,
-    /// The offset that a node must reach before the primary can add it to an in-sync set. Covers all writes
-    /// inherited or confirmed to clients. In memory only.
+    /// The offset that a node must reach before the primary can add it to an in-sync set. It covers all
+    /// writes that the primary inherited or confirmed to clients, and is not persisted.
     pub floor: u8,
     /// True if the process is stopped (SIGSTOP). A stopped node takes no steps, and its incoming messages are
     /// delayed.
@@ -80,9 +80,9 @@ pub struct QuorumRead {
     pub epoch: Epoch,
     /// Everything that was saved when the client sent the read.
     pub must_show: Log,
-    /// The nodes that have since confirmed their primary, one bit each.
+    /// A bit mask of the nodes that have confirmed their primary since the read began.
     pub confirmed: u8,
-    /// True if the client has its reply.
+    /// True if the client has received the reply.
     pub answered: bool,
 }
 
@@ -95,7 +95,7 @@ pub struct EventCounts {
     pub crashes: u8,
     /// Data directories lost.
     pub empties: u8,
-    /// Freezes.
+    /// Number of times a primary has been paused.
     pub freezes: u8,
     /// In-sync sets proposed.
     pub isr_changes: u8,
@@ -191,8 +191,8 @@ impl ModelState {
 }
 
 impl CopyState {
-    /// Demotes a node to a plain replica. Its log now counts as synced: it is being flushed, and a crash
-    /// before that is equivalent to a crash before this step.
+    /// Demotes a node to a replica. Its log is treated as synced from this point, because a crash before the
+    /// flush completes is equivalent to a crash before this step.
     pub fn step_down(&mut self) {
         self.is_primary = false;
         self.is_candidate = false;

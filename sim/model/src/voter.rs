@@ -81,8 +81,8 @@ pub(crate) fn crash(config: &Config, state: &mut ModelState, voter: VoterId) {
     }
 }
 
-/// `ProtocolFault::ShardVotesTwice`: a primary unaware of its successor votes in its own shard, following the
-/// voter rules. It then stops serving.
+/// Implements `ProtocolFault::ShardVotesTwice`. A primary that has not yet discovered its successor votes in
+/// its own shard's election, following the normal voting rules. It then stops serving requests.
 pub(crate) fn can_vote_again(
     config: &Config,
     state: &ModelState,

@@ -1,4 +1,5 @@
-//! The words that users type, and the status their desktop apps reported: typed, journaled or saved.
+//! Tracks the words that simulated users type, and the status that the desktop app reports for each word:
+//! typed, journaled or saved.
 //!
 //! A word is `<author.number>`. Numbers start at 1, and each app instance is a separate author, so every word
 //! shows who typed it and when.
@@ -13,10 +14,10 @@ const TAKEN_AFTER: Duration = Duration::from_millis(100);
 pub(crate) struct Author {
     /// Time at which each word was typed.
     typed: Vec<Duration>,
-    /// Number of words, counted from the first, that are in the journal. They must not be lost, because the
-    /// machine's disk is healthy.
+    /// Number of words written to the journal so far. These words must not be lost, because the machine's
+    /// disk is healthy.
     pub(crate) kept: usize,
-    /// Number of words, counted from the first, that the app reported as saved.
+    /// Number of words that the app has reported as saved so far.
     pub(crate) saved: usize,
 }
 
@@ -26,7 +27,7 @@ impl Author {
         self.typed.len()
     }
 
-    /// Number of words, counted from the first, that the session had definitely accepted by this time.
+    /// Returns the number of words that the session is guaranteed to have accepted by the given time.
     fn accepted_by(&self, at: Duration) -> usize {
         self.typed.partition_point(|typed| *typed + TAKEN_AFTER <= at)
     }
@@ -52,7 +53,8 @@ impl Authors {
         format!("<{author}.{}>", typed.len())
     }
 
-    /// Records that the app is running, so every word typed long enough ago is in its journal.
+    /// Records that the app is still running, which implies that all but the most recently typed words are in
+    /// its journal.
     pub(crate) fn record_alive(&mut self, author: usize, now: Duration) {
         let author = &mut self.authors[author];
         author.kept = author.accepted_by(now);

@@ -68,7 +68,7 @@ pub(crate) async fn form_cluster(world: &Rc<World>) -> Result<(), String> {
     Ok(())
 }
 
-/// Duration of the increased write rate on slots that are scheduled to migrate.
+/// How long clients write at an increased rate to slots that are about to be migrated.
 const HURRY: Duration = Duration::from_millis(500);
 
 /// Sends a plan's admin commands. Nodes may reject them.

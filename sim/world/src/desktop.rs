@@ -15,12 +15,12 @@ use crate::service::SERVICE_PORT;
 use crate::trace;
 use crate::world::{Desktop, SimStage, World};
 
-/// Maximum pause between editor steps, in milliseconds. It types one word at a time.
+/// Maximum pause between editor steps, in milliseconds. The editor types one word at a time.
 const PAUSE_MS_MAX: u64 = 150;
 /// Maximum pause while users type in rounds.
 const ROUNDS_PAUSE_MS_MAX: u64 = 20;
 
-/// Runs a desktop machine from power-on.
+/// Boots and runs a simulated desktop machine.
 pub(crate) async fn run(world: Rc<World>, number: usize) {
     let desk = &world.desks[number];
     desk.computer.host.mark_booted();
@@ -36,7 +36,8 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
     desk.computer.host.run(sitting).await;
 }
 
-/// Opens the document and types until the workload ends, then only reads until the run ends.
+/// Opens the document and types until the workload ends, then keeps receiving edits until the end of the
+/// simulation.
 async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(), String> {
     let name = &desk.computer.name;
     let mut session = start_session(world, name, number)?;

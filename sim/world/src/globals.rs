@@ -16,7 +16,8 @@ const TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum pause between changes, in milliseconds.
 const PAUSE_MS_MAX: u64 = 600;
 
-/// Adds users and libraries on any node until the workload ends. Replicas reject them.
+/// Adds users and function libraries on arbitrary nodes until the workload ends. Replicas reject these
+/// commands.
 pub(crate) async fn run(world: Rc<World>) {
     let mut rng = Rng::from_seed(world.seed.rotate_left(32));
     while world.stage.get() < SimStage::Load {

@@ -13,11 +13,11 @@ use turmoil::net::TcpStream;
 
 use crate::world::PORT;
 
-/// There was no reply, so the command may have been executed.
+/// No reply was received, so the command may or may not have been executed.
 #[derive(Debug)]
 pub(crate) struct NoReply;
 
-/// A connection. Unusable after a missed reply.
+/// A connection to a node. It cannot be reused after a request goes unanswered.
 pub(crate) struct NodeConnection {
     stream: TcpStream,
     input: BytesMut,

@@ -24,9 +24,10 @@ const KEYS: [KeyKind; 6] =
     [KeyKind::Register, KeyKind::Counter, KeyKind::Stream, KeyKind::Register, KeyKind::Job, KeyKind::Stream];
 /// Maximum pause between a client's bursts, in milliseconds.
 const PAUSE_MS_MAX: u64 = 60;
-/// Maximum pause between bursts while the client's slots are migrating, when a few milliseconds matter.
+/// Maximum pause between bursts while the client's slots are being migrated. It is short because a few
+/// milliseconds matter during a migration.
 const HURRY_MS_MAX: u64 = 3;
-/// One in this many bursts is followed by a delayed `WAITAOF`.
+/// How often a burst is followed by a delayed `WAITAOF`. A value of N means one in N bursts.
 const LATE_OF: u64 = 3;
 /// Maximum delay before a delayed `WAITAOF` is sent, in milliseconds.
 const LATE_MS_MAX: u64 = 5_000;
@@ -39,11 +40,12 @@ const SAVED_MS: &str = "1000";
 /// The guarantee that a client relies on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Guarantee {
-    /// The reply to `WAITAOF`.
+    /// The client relies on the reply to `WAITAOF`.
     Waitaof,
-    /// Every reply, after `CLIENT CONSISTENCY QUORUM`.
+    /// The client sends `CLIENT CONSISTENCY QUORUM` and then relies on every reply.
     Replies,
-    /// The reply to a `WAITAOF` sent seconds later, with no other commands on the connection in between.
+    /// The client relies on the reply to a `WAITAOF` that it sends seconds after the write, leaving the
+    /// connection idle in between.
     LateWaitaof,
 }
 

@@ -36,7 +36,7 @@ const REPL_TIMEOUT_S: &str = "3";
 /// Minimum period for a replica to compare all slots with its primary, in seconds.
 const DIGEST_PERIOD_S: &str = "2";
 
-/// Runs a machine from power-on. Never returns.
+/// Boots and runs a simulated machine. Never returns.
 pub(crate) async fn run(world: Rc<World>, number: usize) {
     let machine = &world.machines[number];
     let host = machine.host.clone();
@@ -167,7 +167,7 @@ async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
     }
 }
 
-/// Reports how much data a node holds for its clients and peers.
+/// Reports how much data a node is keeping in memory for its clients and peers.
 fn report_usage(machine: &NodeMachine, node: &Node, bus: &Bus) {
     let clients = node.clients.all();
     let unsent = clients.iter().map(|client| client.outbox.bytes());

@@ -23,7 +23,8 @@ pub(crate) enum SimFault {
     Power(usize),
     /// A power failure on all nodes.
     Blackout,
-    /// A primary loses power and restarts without its log. Only happens if its replica has all data.
+    /// A primary loses power and restarts without its log. This fault is only injected if the replica has all
+    /// of the data.
     Wipe(usize),
     /// Like `Wipe`, but only flips one bit in one file. The number selects the file and the bit.
     Flip(usize, u64),
@@ -49,11 +50,11 @@ pub(crate) enum SimFault {
     /// Migrates a key's slot to a node as `redis-cli --cluster reshard` does, if the node is a primary at
     /// that time.
     MoveByHand { key: usize, to: usize },
-    /// SIGKILL of a document service.
+    /// Kills a document service with SIGKILL.
     KillService(usize),
-    /// SIGSTOP of a document service.
+    /// Pauses a document service with SIGSTOP.
     FreezeService(usize),
-    /// SIGKILL of a desktop app.
+    /// Kills a desktop app with SIGKILL.
     KillDesk(usize),
 }
 
@@ -82,8 +83,8 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// Generates the plan for a seed: one to six possibly overlapping faults, and sometimes special
-    /// scenarios.
+    /// Generates the plan for a seed. A plan has one to six faults, which may overlap, and sometimes includes
+    /// special scenarios.
     pub(crate) fn from_seed(seed: u64) -> Plan {
         let mut rng = Rng::from_seed(seed ^ 0x5EED_0F1A);
         let count = 1 + rng.below(6);

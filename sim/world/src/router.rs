@@ -114,7 +114,8 @@ impl Router {
         }
     }
 
-    /// The known owner of a slot. If there is none, any node can redirect the command.
+    /// Returns the cached owner of a slot. If the owner is unknown, any node can be used because it will
+    /// redirect the command.
     fn owner(&mut self, slot: Slot) -> String {
         if let Some(owner) = self.owners.get(&slot.number()) {
             return owner.clone();

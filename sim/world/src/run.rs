@@ -141,7 +141,8 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
     drive(world, &mut sim)
 }
 
-/// Adds named machines. Each calls `boot` with its number whenever it starts.
+/// Adds simulated machines with the given names. Each time a machine starts, `boot` is called with its
+/// number.
 fn add_hosts<'a, F: Future<Output = ()> + 'static>(
     sim: &mut Sim<'_>,
     world: &Rc<World>,
@@ -200,7 +201,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
     }
 }
 
-/// Orchestrates the run as one of its clients.
+/// Orchestrates the run. This task executes as a client inside the simulation.
 async fn orchestrate(world: Rc<World>) -> Result<(), String> {
     let formed = tokio::time::timeout(FORMING, bootstrap::form_cluster(&world)).await;
     formed.map_err(|_| "timed out forming the cluster")??;

@@ -11,7 +11,8 @@ use crate::router::{RequestOutcome, Router};
 use crate::trace;
 use crate::world::{SimStage, World};
 
-/// Maximum pause between read and write, and between rounds, in milliseconds. Spans several snapshots.
+/// Maximum pause between a read and the following write, and between rounds, in milliseconds. This is long
+/// enough for several snapshots to be taken.
 const PAUSE_MS_MAX: u64 = 1_500;
 
 /// The script.
@@ -65,8 +66,8 @@ impl Script {
     }
 }
 
-/// Replaces every marker in the text. There can be two if a failover rolled back the first one after users
-/// had seen it.
+/// Replaces every marker in the text. The text can contain two markers if a failover rolled back the first
+/// after users had already received it.
 pub(crate) fn replace_markers(text: &str, mark: &str) -> String {
     let mut parts = text.split('[');
     let first = parts.next().unwrap_or_default().to_owned();

@@ -21,7 +21,7 @@ const SAVE_EVERY: Duration = Duration::from_millis(700);
 /// Time before a service closes a document with no clients or changes.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 
-/// Runs a service machine from power-on.
+/// Boots and runs a simulated machine that hosts the document service.
 pub(crate) async fn run(world: Rc<World>, number: usize) {
     let computer = &world.services[number];
     computer.host.mark_booted();

@@ -19,10 +19,12 @@ use tokio::time::{sleep, timeout};
 use crate::world::{DesktopHost, SimStage, World};
 use crate::{desktop, service, trace};
 
-/// Only one in this many seeds includes a spreadsheet, which keeps the daily run short.
+/// Interval between the seeds that include a spreadsheet. Omitting it from the other seeds keeps the daily
+/// run short.
 const SEED_INTERVAL: u64 = 4;
 const DOCUMENT: &str = "prices";
-/// The service calculates formulas on real threads, so their scheduling cannot be reproduced from a seed.
+/// The table has no formulas, because the service calculates them on real threads whose scheduling cannot be
+/// reproduced from a seed.
 const LIST: PriceListKind = PriceListKind::TableWithoutFormulas;
 const STEP: Duration = Duration::from_millis(250);
 const TIMEOUT: Duration = Duration::from_secs(40);

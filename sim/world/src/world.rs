@@ -30,7 +30,7 @@ pub(crate) const DATABASES: [&str; 2] = ["0", "1"];
 
 /// Number of document services.
 pub(crate) const SERVICES: usize = 2;
-/// Number of editing users.
+/// Number of users who edit the document.
 pub(crate) const DESKS: usize = 3;
 
 /// Maximum number of reported failures.
@@ -99,7 +99,7 @@ pub(crate) struct Desktop {
     pub(crate) last_word: RefCell<String>,
     /// The last round in which a word was typed.
     pub(crate) round: Cell<u32>,
-    /// True if the app reports that it is connected and fully saved.
+    /// True if the app reports that it is connected and all edits are saved.
     pub(crate) settled: Cell<bool>,
 }
 

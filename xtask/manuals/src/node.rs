@@ -31,7 +31,7 @@ pub(crate) fn command(program: &Path) -> io::Result<Command> {
     Ok(node)
 }
 
-/// Returns the output of `--help`. It is leaked because clap needs static names.
+/// Returns the output of `--help`. The string is leaked because clap requires names with a static lifetime.
 fn help(program: &Path, subcommand: Option<&str>) -> io::Result<&'static str> {
     let output = process::Command::new(program).args(subcommand).arg("--help").output()?;
     if !output.status.success() {

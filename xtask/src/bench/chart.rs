@@ -24,7 +24,8 @@ const BARS_TOP: usize = 100;
 const BAR_WIDTH_MAX: f64 = 380.0;
 const ROW_HEIGHT: usize = 30;
 
-/// The chart has its own background, because a page's theme can differ from the system's.
+/// The chart's styles. They set an explicit background because the theme of the surrounding page can differ
+/// from the system theme.
 const STYLE: &str = "\
 text { font: 14px system-ui, sans-serif; fill: #1f2328 }
 .title { font-size: 17px; font-weight: 600 }

@@ -122,7 +122,7 @@ impl Drop for Deployment {
     }
 }
 
-/// The first of several consecutive free ports.
+/// Finds a range of consecutive free ports and returns the first port.
 fn consecutive_free_ports() -> Result<u16, String> {
     for _ in 0..100 {
         let first = free_port()?;

@@ -1,4 +1,4 @@
-//! Counts accepted jobs that BullMQ and Celery lose in a failover, on our nodes and on Valkey.
+//! Counts how many accepted jobs BullMQ and Celery lose during a failover, comparing our nodes with Valkey.
 
 use std::process::Command;
 

@@ -1,19 +1,21 @@
 //! Measures speed and size, and writes the results to `docs/internals/benchmarks.md`.
 //!
-//! Absolute timings mean little on a shared machine, so results are compared with a baseline where one
-//! exists. The two alternate in each round, and the result is the median of the per-round ratios.
+//! Absolute timings are unreliable on a shared machine, so results are compared with a baseline where
+//! possible. Each round runs our implementation and the baseline in turn, and the result is the median of the
+//! per-round ratios.
 //!
 //! # Layout
 //!
-//! - [`node`]: our node, Valkey and Redis: throughput, CPU time per operation, memory per key.
+//! - [`node`]: compares our node with Valkey and Redis on throughput, CPU time per operation and memory per
+//!   key.
 //! - [`encryption`]: a node's TLS overhead.
-//! - [`service`]: our document service and Hocuspocus.
+//! - [`service`]: compares our document service with Hocuspocus.
 //! - [`sheets`]: the service's resource usage with one large spreadsheet and with many spreadsheets.
 //! - [`documents`]: keystroke latency and the service's edit throughput.
 //! - [`desktop`]: spreadsheet frame times, and opening a large document.
 //! - [`failover`]: failover after a primary is killed, and the cost of QUORUM.
 //! - [`losses`]: acknowledged writes lost when processes are stopped.
-//! - [`jobs`]: accepted jobs that queues lose in a failover.
+//! - [`jobs`]: jobs that are accepted by a queue and then lost during a failover.
 //! - [`migration`]: slot migration under load.
 //! - [`publish`]: the cluster-wide cost of a published message.
 //! - [`report`]: Markdown tables of results and goals.

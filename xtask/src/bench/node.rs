@@ -28,7 +28,8 @@ const SCRIPT: &str = "local count = redis.call('incr', KEYS[1]) redis.call('pexp
 
 /// A workload to run against each server, and the performance target for our node.
 pub(super) struct Workload {
-    /// Name of the command, as in `redis-benchmark -t`; or `evalsha`, or `bullmq`.
+    /// The command name as passed to `redis-benchmark -t`, or one of the special values `evalsha` and
+    /// `bullmq`.
     command: &'static str,
     value_bytes: u32,
     pipeline: u32,

@@ -23,10 +23,10 @@ const HOCUSPOCUS: &str = "xtask/hocuspocus";
 const SERVERS_CORE: &str = "0";
 const LOAD_CORE: &str = "1";
 const START_DEADLINE: Duration = Duration::from_secs(20);
-/// A round takes about three minutes.
+/// Maximum number of rounds. Each round takes about three minutes.
 const ROUNDS_MAX: usize = 3;
 
-/// Workload options, described in prose in [`HOW`].
+/// Options for the workloads that are described in [`HOW`].
 const BURST: &str = "--burst 10000 --in-flight 100";
 const CROWD: &str = "--clients 200 --per-second 5 --seconds 5";
 /// Hocuspocus saves 10 s after the first edit and 2 s after the last. Durations of 8 s and 18 s therefore
@@ -139,7 +139,8 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     Ok(vec![ReportSection { title: "Document service vs. Hocuspocus".into(), peer: "Hocuspocus", how, rows }])
 }
 
-/// Builds the row for a metric. The goal is the maximum ratio to Hocuspocus.
+/// Builds the report row for a metric. The goal is the highest acceptable ratio of our result to the
+/// Hocuspocus result.
 fn comparison_row(
     what: &str,
     rounds: &Rounds,

@@ -88,8 +88,8 @@ pub(crate) fn run(arguments: &[String]) -> TaskResult {
     }
 }
 
-/// Opens the web app with the command in `BROWSER`. Remote terminals set it to open pages on the user's local
-/// machine.
+/// Opens the web app with the command in `BROWSER`. Remote terminals set this variable so that URLs open on
+/// the user's local machine.
 fn open_browser(page: &str) {
     let Some(browser) = std::env::var_os("BROWSER").filter(|browser| !browser.is_empty()) else { return };
     if let Err(error) = Command::new(&browser).arg(page).spawn() {
@@ -97,7 +97,7 @@ fn open_browser(page: &str) {
     }
 }
 
-/// Checks the ports before anything is built.
+/// Checks that the required ports are free before starting the build.
 fn check_ports_free() -> TaskResult {
     let taken = |port: &u16| TcpListener::bind(local(*port)).is_err();
     let ports = cluster::ports().flat_map(|port| [port, port + cluster::BUS_OFFSET]).chain([SERVICE_PORT]);

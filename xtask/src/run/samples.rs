@@ -16,8 +16,8 @@ const CHART: &str = include_str!("chart.json");
 /// Placeholder for the id that the service assigns to the chart.
 const CHART_ID: &str = "CHART_ID";
 
-/// Creates the samples, plus a text document with this name so it opens immediately. Existing documents are
-/// left unchanged.
+/// Creates the sample documents, plus a text document with the given name so that it can be opened
+/// immediately. Existing documents are left unchanged.
 pub(super) fn create_samples(document: &str) -> io::Result<()> {
     if create("sheet", "budget", "Sample budget")? {
         edit("budget", BUDGET)?;
@@ -48,7 +48,8 @@ fn chart_id() -> io::Result<String> {
     Ok(id.unwrap_or_default().to_owned())
 }
 
-/// Runs editor commands through `docs:control`, which, unlike HTTP, accepts an author without a token.
+/// Runs editor commands through `docs:control`. Unlike the HTTP API, this channel lets the caller set the
+/// author without a token.
 fn edit(document: &str, commands: &str) -> io::Result<()> {
     let id = format!("samples:{}:{document}:{}", std::process::id(), commands.len());
     let request = format!(

@@ -11,7 +11,8 @@ const CARGO_FUZZ: &str = "0.13.2";
 /// Crates that have a `fuzz` directory.
 const CRATES: [&str; 3] = ["shared", "persistence", "cluster"];
 
-/// Options for libFuzzer. Without `-len_control=0`, it tries only very short inputs for minutes.
+/// Options for libFuzzer. Without `-len_control=0`, the fuzzer spends its first few minutes on very short
+/// inputs.
 const OPTIONS: [&str; 4] = ["-max_total_time=60", "-timeout=30", "-len_control=0", "-verbosity=0"];
 
 /// Runs the named targets, or all of them, for a minute each. A failure does not stop the remaining ones.

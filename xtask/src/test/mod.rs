@@ -18,17 +18,17 @@ use crate::child::{Service, run_to_completion};
 use crate::repository::{profile_dir, root};
 use crate::{TaskResult, build, ecosystem, openapi, package, redis_suite, setup, sim, translations, web};
 
-/// Makes randomized tests try more cases than usual: [`rustidocs_runtime::testing::cases`].
+/// Makes randomized tests run more cases than usual. See [`rustidocs_runtime::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
 
 /// Concurrent tests per CPU core. Many tests start servers and wait for them.
 const TESTS_PER_CORE: usize = 2;
 
-/// Third-party servers that a deep run tests the service against, by conda-forge package and version. Debian
-/// 12 has no Valkey, and its Redis 7.0 lacks `WAITAOF`.
+/// Third-party servers to test the service against in a deep run, given as conda-forge package names and
+/// versions. Debian 12 does not ship Valkey, and its Redis 7.0 does not support `WAITAOF`.
 const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-server", "8.8")];
 
-/// Service tests whose outcome depends on the server, and tests for commands that Redis 7.0 lacks.
+/// Service tests whose outcome depends on the server, and tests for commands that Redis 7.0 does not support.
 const ON_OTHER_SERVERS: &str = "binary(node) & test(::compat_) \
     | binary(node) & test(/^interop::(replica_of_redis|from_redis|rdb_payloads)::/) \
     | binary(node) & test(/^commands::(consumer_groups::foreign_aof|hyperloglogs::bytes)/) | binary(service) \
@@ -39,8 +39,8 @@ const ON_OTHER_SERVERS: &str = "binary(node) & test(::compat_) \
 const SEAWEEDFS: &str = "4.18";
 const ON_S3: &str = "binary(service) & test(/::(versions|backup)::/)";
 
-/// Installs test dependencies, then runs all tests, the models, and the first simulation seeds. Arguments
-/// limit it to one crate (`-p NAME`) or to matching tests.
+/// Installs test dependencies, then runs all tests, the model checks, and the first simulation seeds.
+/// Arguments can restrict the run to one crate (`-p NAME`) or to matching tests.
 pub(crate) fn test(arguments: &[String]) -> TaskResult {
     if let Some((_, rest)) =
         arguments.split_first().filter(|(first, rest)| *first == "--package" && has_no_crate_argument(rest))
@@ -122,7 +122,8 @@ pub(crate) fn test(arguments: &[String]) -> TaskResult {
     parts.iter().filter(|_| deep).try_for_each(|test| test())
 }
 
-/// Distinguishes our `--package` from cargo's `--package CRATE` by the arguments that follow.
+/// Returns true if no crate name follows the flag. This distinguishes our `--package` from cargo's
+/// `--package CRATE`.
 fn has_no_crate_argument(arguments: &[String]) -> bool {
     arguments.first().is_none_or(|word| word.starts_with('-'))
 }

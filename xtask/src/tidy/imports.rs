@@ -1,5 +1,4 @@
-//! Checks that the imports between a crate's files form no large cycles, and that no file imports from a
-//! higher layer.
+//! Checks that a crate has no large import cycles, and that no file imports from a higher layer.
 //!
 //! A name used through a `use` declaration or a path counts as an import from the file that defines it. A
 //! re-export (`pub use`) is not an import. Tests are ignored.
@@ -14,7 +13,7 @@ const CIRCLE_FILES_MAX: usize = 10;
 /// A crate's modules by layer, from the bottom up. No module imports from a higher layer.
 type Layers = &'static [&'static [&'static str]];
 
-/// The layered crates.
+/// The crates whose modules are organized into layers.
 const FLOORS: &[(&str, Layers)] = &[("cluster", NODE_FLOORS), ("doc-service", SERVICE_FLOORS)];
 
 const NODE_FLOORS: Layers = &[
@@ -51,7 +50,7 @@ struct File<'t> {
     module: Path<'t>,
     /// Imported paths, by local name.
     uses: BTreeMap<&'t str, Path<'t>>,
-    /// Names from `pub use`.
+    /// Names re-exported with `pub use`.
     hands_on: BTreeSet<&'t str>,
     /// Other paths and names in the code.
     paths: BTreeSet<Path<'t>>,
@@ -66,7 +65,7 @@ struct Crate<'t> {
 /// Imports from one file to another, with the imported names.
 type ImportEdges<'t> = BTreeMap<(usize, usize), BTreeSet<&'t str>>;
 
-/// Checks all crates. Each file is a repository path and its contents.
+/// Checks all crates. Each file is given as a repository path and its contents.
 pub(super) fn check(files: &[(String, String)], faults: &mut Vec<String>) {
     let mut crates: BTreeMap<&str, Vec<(&str, &str)>> = BTreeMap::new();
     for (name, text) in files {
@@ -118,7 +117,7 @@ impl<'t> Crate<'t> {
         arrows
     }
 
-    /// Resolves a path from the crate root. `None` if it points to another crate.
+    /// Resolves a path relative to the crate root. Returns `None` if it points to another crate.
     fn absolute(&self, file: &File<'t>, path: &[&'t str]) -> Option<Path<'t>> {
         let mut module = file.module.clone();
         let mut rest = path;
@@ -359,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn oversized_cycle_is_reported_with_its_imports() {
+    fn oversized_import_cycle_error_lists_the_imports() {
         for (count, is_fault) in [(CIRCLE_FILES_MAX, false), (CIRCLE_FILES_MAX + 1, true)] {
             let mut faults = Vec::new();
             check(&import_cycle(count), &mut faults);
@@ -373,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn key_commands_cannot_import_the_node() {
+    fn key_commands_cannot_import_the_node_module() {
         let node = ("cluster/src/node/mod.rs", "pub struct Node;");
         let above = |text| violations(&[node, ("cluster/src/command/list.rs", text)]).len();
         assert_eq!(above("use crate::node::Node;"), 1);
@@ -386,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn rooms_cannot_import_the_service() {
+    fn room_module_cannot_import_the_service() {
         let service = ("doc-service/src/service.rs", "pub struct Service;");
         assert_eq!(
             violations(&[service, ("doc-service/src/room/state.rs", "use crate::service::Service;")]).len(),

@@ -4,7 +4,7 @@
 //!
 //! - [`crates`]: dependencies between our crates, and centrally declared dependency versions.
 //! - [`imports`]: import cycles, and layering in the node and the service.
-//! - [`links`]: links in and to the documentation.
+//! - [`links`]: links within the documentation, and references to it from other files.
 //! - [`sources`]: module docs, file sizes, and names that only the runtime façade may use.
 //! - [`widths`]: line width of comments and Markdown prose.
 

@@ -3,7 +3,7 @@
 /// Maximum number of lines per file. A longer file likely has more than one responsibility.
 const FILE_LINES_MAX: usize = 600;
 
-/// Names that only `rustidocs_runtime` may use. Otherwise a simulation could not replace them.
+/// APIs that only `rustidocs_runtime` may use directly, so that the simulator can replace them.
 const FACADE_ONLY: &[&str] = &[
     "tokio::net",
     "tokio::fs",
@@ -19,14 +19,15 @@ const FACADE_ONLY: &[&str] = &[
 const UNDER_FACADE: &[&str] =
     &["shared/", "persistence/src/", "cluster/src/", "doc-service/src/", "desktop-client/src/session/"];
 
-/// Files that put time limits on child processes, which the simulation never starts.
+/// Files that enforce timeouts on child processes. They are exempt because the simulation never starts child
+/// processes.
 const NOT_SIMULATED: &[&str] = &["shared/calc/src/evaluator_client.rs", "shared/files/src/import.rs"];
 
 /// Entry-point files. Only these files may read environment variables, so that no other code depends on the
 /// environment.
 const STARTS: &[&str] = &["/src/main.rs", "/src/process.rs"];
 
-/// Names that always indicate a bug, with the reason.
+/// Patterns that are banned everywhere because they always indicate a bug, each paired with an explanation.
 const NOWHERE: &[(&str, &str)] = &[
     ("#[ignore", "tests must not be ignored"),
     ("unbounded_channel", "queues must be bounded"),

@@ -34,7 +34,7 @@ fn settings() -> JsonSettings {
     scope::with(|scope| scope.run.json)
 }
 
-/// Returns a depth limit, setting it first if given an argument. The stack allows at most [`DEPTH_MAX`].
+/// Gets or sets a depth limit. The limit cannot exceed [`DEPTH_MAX`] because of the stack size.
 fn set_depth(state: &mut State, setting: fn(&mut JsonSettings) -> &mut usize) -> Result<u32> {
     if !matches!(state.argument(1), Val::Nil) {
         let depth = state.text(state.argument(1)).and_then(|text| text.parse().ok());
@@ -46,7 +46,7 @@ fn set_depth(state: &mut State, setting: fn(&mut JsonSettings) -> &mut usize) ->
     state.return_value(number(*setting(&mut settings())))
 }
 
-/// Returns an enumerated option, setting it first if given an argument. Booleans map to `on` and `off`.
+/// Gets or sets an option that has a fixed set of values. Booleans map to `on` and `off`.
 fn set_choice(
     state: &mut State,
     choices: &[&'static str],

@@ -1,8 +1,8 @@
 //! Script globals. Only those listed here are accessible.
 //!
 //! - [`redis`]: the server API.
-//! - [`standard`]: Lua's built-ins, with limits where rilua has none. [`patterns`]: `string.find` and related
-//!   functions.
+//! - [`standard`]: Lua's built-in functions, with limits that rilua does not enforce. [`patterns`]:
+//!   `string.find` and related functions.
 //! - [`json`], [`msgpack`], [`bit`], [`packing`]: `cjson`, `cmsgpack`, `bit` and `struct`.
 
 mod bit;

@@ -60,8 +60,8 @@ fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Resu
     heap::check_capacity(state, out.len())
 }
 
-/// Encodes a length. A length below `bound` is packed into the `short` tag; any other is written after the
-/// tag `long` or `long + 1`.
+/// Encodes a length. Lengths below `bound` are packed into the `short` tag. Larger lengths are written after
+/// the tag `long` or `long + 1`.
 fn write_length(length: usize, (short, bound): (u8, usize), long: u8, out: &mut Vec<u8>) {
     match length {
         _ if length < bound => out.push(short | length as u8),

@@ -18,7 +18,7 @@ struct Format<'f> {
 /// An item in a format string.
 struct FormatItem {
     letter: u8,
-    /// Length; 0 for `s` and `c0`.
+    /// The item's length in bytes, or 0 for `s` and `c0`.
     bytes: usize,
     /// Leading alignment padding.
     padding: usize,

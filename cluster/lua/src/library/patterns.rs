@@ -27,10 +27,10 @@ const STEPS_PER_CHECK: usize = 10_000;
 
 #[derive(Clone)]
 enum Capture {
-    /// `(` matched here; `)` has not matched yet.
+    /// A capture that starts at this position and has not been closed yet.
     Open(usize),
     Text(Range<usize>),
-    /// `()` was matched here.
+    /// A position capture, written `()`.
     Position(usize),
 }
 
@@ -54,7 +54,7 @@ struct Matcher<'m> {
     steps: usize,
 }
 
-/// Returns the first match at or after `from` (only at `from` if anchored).
+/// Returns the first match at or after `from`. An anchored pattern can only match at `from`.
 fn first_match(subject: &[u8], pattern: &[u8], from: usize, is_anchored: bool) -> Result<Option<Match>> {
     let mut matcher = Matcher { subject, captures: Vec::new(), depth: 0, steps: 0 };
     for start in from..=if is_anchored { from } else { subject.len() } {
@@ -139,7 +139,8 @@ impl Matcher<'_> {
         }
     }
 
-    /// Matches a class with `?`, `*`, `+` or `-`, and the rest of the pattern.
+    /// Matches a character class with a quantifier (`?`, `*`, `+` or `-`), followed by the rest of the
+    /// pattern.
     fn repeat(&mut self, at: usize, class: &[u8], kind: u8, rest: &[u8]) -> Result<Option<usize>> {
         let mut end = at;
         loop {

@@ -174,7 +174,8 @@ fn set_protocol(state: &mut State) -> Result<u32> {
     Ok(0)
 }
 
-/// `set_repl`. Replicas read the log and are compared with their primary, so every write must be logged.
+/// Implements `set_repl`. Every write must be logged, because replicas replay the log and are checked against
+/// their primary.
 fn set_replication(state: &mut State) -> Result<u32> {
     match state.check_integer(1).map(usize::try_from) {
         _ if state.count() != 1 => raise_error(state, "redis.set_repl() requires one argument."),

@@ -42,7 +42,7 @@ pub(super) const TABLE: Functions = &[("concat", concat), ("insert", insert)];
 
 pub(super) const COROUTINE: Functions = &[("resume", resume), ("wrap", wrap)];
 
-/// Runs a function that may copy a string, if the heap has room.
+/// Calls a function that may copy a string, after checking that there is enough heap space.
 fn call_with_heap_check(state: &mut State, function: RustFn) -> Result<u32> {
     heap::reserve(state, 0)?;
     function(state)
@@ -56,7 +56,7 @@ fn call_unproxied(state: &mut State, function: RustFn) -> Result<u32> {
     function(state)
 }
 
-/// `pairs`, with `next` as its upvalue.
+/// Implements `pairs`. The `next` function is stored as an upvalue.
 pub(super) fn pairs(state: &mut State) -> Result<u32> {
     let (table, next) = (state.table_argument(1)?, state.upvalues().first().copied().unwrap_or(Val::Nil));
     [next, Val::Table(table), Val::Nil].into_iter().for_each(|value| state.push(value));
@@ -69,7 +69,7 @@ fn raw_set(state: &mut State) -> Result<u32> {
     state.return_value(Val::Table(table))
 }
 
-/// `pcall`. As in Redis, a command error is caught as a string.
+/// Implements `pcall`. As in Redis, a command error is caught as a string.
 fn protected_call(state: &mut State) -> Result<u32> {
     let results = call_with_heap_check(state, base::lua_pcall)?;
     if let (2, Val::Bool(false), Val::Table(error)) = (results, state.argument(1), state.argument(2))
@@ -80,7 +80,7 @@ fn protected_call(state: &mut State) -> Result<u32> {
     Ok(results)
 }
 
-/// `collectgarbage`. Scripts cannot change when garbage is collected.
+/// Implements `collectgarbage`. Scripts cannot control when garbage collection runs.
 fn collect_garbage(state: &mut State) -> Result<u32> {
     let result = match &state.opt_string(1)?.unwrap_or_else(|| b"collect".into())[..] {
         b"count" => Val::Num(state.gc.total_alloc() as f64 / 1024.0),
@@ -148,7 +148,8 @@ fn span(length: usize, first: i64, last: i64) -> std::ops::Range<usize> {
     (absolute(first).max(1) as usize - 1).min(end)..end
 }
 
-/// `string.sub`. rilua's version copies the entire string, which makes scanning a long one slow.
+/// Implements `string.sub`. The version in rilua copies the entire string, which makes it slow to scan long
+/// strings.
 fn sub(state: &mut State) -> Result<u32> {
     let text = state.string_argument(1)?;
     let span = span(state.bytes(text).len(), state.check_integer(2)?, state.opt_integer(3, -1)?);
@@ -174,7 +175,8 @@ fn repeat(state: &mut State) -> Result<u32> {
     state.return_string(repeated)
 }
 
-/// `string.format`. Integers are preformatted, because rilua's version loses their sign and precision.
+/// Implements `string.format`. Integers are formatted in advance, because rilua loses their sign and
+/// precision.
 fn format(state: &mut State) -> Result<u32> {
     let format = state.check_string(1)?;
     let (mut rest, mut number) = (&format[..], 1);
@@ -286,7 +288,8 @@ fn insert(state: &mut State) -> Result<u32> {
     table::tab_insert(state)
 }
 
-/// `coroutine.resume`. The coroutine inherits its caller's hook and depth, so the limits still apply.
+/// Implements `coroutine.resume`. The coroutine inherits its caller's hook and depth, so the limits still
+/// apply.
 fn resume(state: &mut State) -> Result<u32> {
     heap::tick(state)?;
     if state.saved_threads.len() >= COROUTINES_NESTED_MAX {

@@ -56,7 +56,7 @@ impl IncomingLink {
         self.request_close();
     }
 
-    /// The guard to hold while delivering messages. `None` if the link is closed.
+    /// Returns a guard that must be held while delivering messages, or `None` if the link is closed.
     pub(super) fn open(&self) -> Option<impl Drop + '_> {
         let closed = self.closed.lock();
         (!*closed).then_some(closed)
@@ -85,8 +85,8 @@ pub(in super::super) fn take_over(
     Ok(())
 }
 
-/// Validates the first packet and returns the peer's ID. The peer must be a member and must address this
-/// node.
+/// Validates the first packet and returns the peer's ID. The packet must come from a cluster member and be
+/// addressed to this node.
 fn validate_handshake(bus: &Bus, buffer: &[u8]) -> Result<NodeId, LinkCloseReason> {
     let Some(frame) = packet::frame(buffer)? else { return Err(LinkCloseReason::Here) };
     let LinkPacket::Publisher(meant) = link_packet::read(frame)? else {

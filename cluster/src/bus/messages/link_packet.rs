@@ -46,7 +46,7 @@ pub enum LinkPacket<'p> {
 /// Decodes a packet body.
 ///
 /// # Errors
-/// The frame is not a valid message link packet.
+/// Fails if the frame is not a valid message link packet.
 pub fn read(frame: PacketFrame<'_>) -> Result<LinkPacket<'_>, PacketError> {
     let mut reader = PacketReader::new(frame.body);
     let packet = match frame.kind {

@@ -10,12 +10,13 @@
 //! node, therefore reaches the subscriber. A peer that times out is disconnected, and initially forwards
 //! every message after it reconnects.
 //!
-//! These links run on the workers, like clients. They never block on the engine or the bus thread.
+//! Like client connections, these links run on worker threads. They never block on the engine or the bus
+//! thread.
 //!
 //! # Layout
 //!
 //! - [`link_packet`]: the packets on these links.
-//! - [`outgoing`]: a link this node opened for publishing. [`peer_interests`]: what the peer subscribes to.
+//! - [`outgoing`]: a link that this node opened for publishing. [`peer_interests`]: the peer's subscriptions.
 //! - [`incoming`]: a link opened by a peer. [`incoming_links`]: the set of all incoming links.
 
 pub mod incoming;
@@ -49,7 +50,7 @@ pub struct MessageTooLong;
 /// A node's message links.
 #[derive(Debug, Default)]
 pub struct MessageLinks {
-    /// Links this node publishes over, ordered by peer.
+    /// Outgoing links used for publishing, ordered by peer.
     outgoing: RwLock<Vec<Arc<OutgoingLink>>>,
     /// Links from publishing peers.
     pub incoming: IncomingLinks,
@@ -57,7 +58,8 @@ pub struct MessageLinks {
     timeout_ms: AtomicU64,
 }
 
-/// The ID and address of a member to connect to. `None` unless it is known to be alive.
+/// Returns the ID and address to use for connecting to a member, or `None` if the member is not known to be
+/// alive.
 pub(super) fn dial_target(member: &Member) -> Option<(NodeId, SocketAddr)> {
     let failed = matches!(member.health, Health::Failed { .. });
     let heard = member.is_reachable() || member.contact.open_link().is_some();
@@ -128,7 +130,8 @@ impl MessageLinks {
         Ok(())
     }
 
-    /// Waits for all publishing peers to acknowledge this interest version. Disconnects those that time out.
+    /// Waits for all publishing peers to acknowledge this version of the interest set, and disconnects any
+    /// peer that times out.
     pub async fn wait_for_interest_ack(&self, version: u64) {
         let deadline = Duration::from_millis(INTEREST_HEARD_MS_MAX);
         if time::timeout(deadline, self.incoming.wait_for_interest_ack(version)).await.is_err() {

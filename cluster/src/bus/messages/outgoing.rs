@@ -20,9 +20,9 @@ use super::peer_interests::PeerInterests;
 /// Initial reconnect delay after a link breaks or fails to open, in milliseconds. Doubles up to
 /// [`BACKOFF_MS_MAX`].
 const BACKOFF_MS_MIN: u64 = 50;
-/// Maximum reconnect delay in milliseconds. Messages stay queued.
+/// Maximum reconnect delay in milliseconds. Messages remain queued during the delay.
 const BACKOFF_MS_MAX: u64 = 800;
-/// Bytes per read. A peer's full interest set is 2 KiB.
+/// Size of each read, in bytes. For comparison, a peer's full interest set is 2 KiB.
 const READ_BYTES: usize = 4 * 1024;
 
 /// A message queue and auto-reconnecting connection to one peer. Messages stay queued across reconnects, as

@@ -54,7 +54,7 @@ impl PeerInterests {
     /// Applies an interest update from the peer.
     ///
     /// # Errors
-    /// An incremental update arrived before the full set.
+    /// Fails if an incremental update arrives before the full set.
     pub(super) fn apply_update(&self, update: &InterestUpdate) -> Result<(), PacketError> {
         match update {
             InterestUpdate::Full(topics) => self.replace(topics),
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn forwards_all_messages_until_peer_reports_subscriptions() {
+    fn forwards_all_messages_until_peer_reports_its_subscriptions() {
         let interests = PeerInterests::default();
         assert!(interests.has(slot(1)) && !interests.is_known());
         let slots = [slot(0), slot(9), slot(16_383)];
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_incremental_update_before_full_set() {
+    fn rejects_incremental_update_before_first_full_update() {
         let interests = PeerInterests::default();
         assert!(
             interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, true)])).is_err()

@@ -59,7 +59,7 @@ proptest! {
     }
 
     #[test]
-    fn garbage_with_valid_header_and_crc_never_panics(
+    fn decoding_garbage_with_valid_header_and_crc_never_panics(
         kind in 0..packet::PacketKind::ALL.len(), body in prop::collection::vec(any::<u8>(), 0..3_000),
     ) {
         let frame = PacketFrame { kind: PacketKind::ALL[kind], sender: node_id(1), body: &body };
@@ -154,7 +154,7 @@ fn slow_peer_does_not_affect_other_peers() {
 }
 
 #[test]
-fn address_change_reconnects_only_that_peer() {
+fn reconnects_only_to_the_peer_whose_address_changed() {
     let (messages, links, counters) = three_links();
     let new = messages.dial(&[(node_id(1), address(1)), (node_id(2), address(7))], 0);
     assert_eq!(new.iter().map(|link| link.peer).collect::<Vec<_>>(), [node_id(2)]);
@@ -165,7 +165,7 @@ fn address_change_reconnects_only_that_peer() {
 }
 
 #[tokio::test]
-async fn new_subscription_waits_for_all_peers_until_timeout() {
+async fn new_subscription_waits_for_all_peers_or_times_out() {
     let messages = MessageLinks::default();
     let [one, two] = [1, 2].map(|number| Arc::new(IncomingLink::new(node_id(number), 0)));
     messages.incoming.add(&one);

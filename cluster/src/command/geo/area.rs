@@ -8,13 +8,13 @@ use std::ops::{Range, RangeInclusive};
 
 use super::point::{BITS_MAX, EARTH_RADIUS_M, LATITUDE, LONGITUDE, Point, degrees, interleave};
 
-/// Half the equator in the Mercator projection, in meters.
+/// Half the length of the equator in the Mercator projection, in meters.
 const HALF_EQUATOR_M: f64 = 20_037_726.37;
 
 /// Maximum number of grid cells per search. If more would be needed, a coarser grid is used.
 const CELLS_MAX: usize = 64;
 
-/// Margin around the bounds for rounding errors, in degrees (about a centimeter).
+/// Margin added to the bounds to allow for rounding errors, in degrees (about a centimeter).
 const MARGIN: f64 = 1e-7;
 
 /// Cell order, as east and north offsets from the center cell.
@@ -132,7 +132,7 @@ impl Area {
         }
     }
 
-    /// Returns the bits per coordinate at which roughly 3×3 cells cover the area.
+    /// Returns the precision, in bits per coordinate, at which a grid of roughly 3×3 cells covers the area.
     fn grid_bits(&self) -> u32 {
         let latitude = self.centre.latitude.abs();
         let rough = |half_width: f64, half_height: f64| {

@@ -134,7 +134,7 @@ fn reply_distance(distance: f64, reply: &mut Reply<'_>) {
     reply.bulk(format!("{}.{:04}", parts / 10_000, parts % 10_000).as_bytes());
 }
 
-/// Appends longitude and latitude, each with up to 17 decimals.
+/// Appends the longitude and latitude, each with up to 17 decimal places.
 fn reply_point(point: Point, reply: &mut Reply<'_>) {
     reply.array(2);
     for degrees in [point.longitude, point.latitude] {

@@ -92,7 +92,8 @@ impl Point {
     }
 }
 
-/// Converts radians to degrees. `f64::to_degrees` multiplies, which can change the last digit.
+/// Converts radians to degrees. Avoids `f64::to_degrees`, which uses multiplication and can differ in the
+/// last digit.
 pub(super) fn degrees(radians: f64) -> f64 {
     radians / (PI / 180.0)
 }

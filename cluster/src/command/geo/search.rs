@@ -98,7 +98,8 @@ pub(super) fn georadiusbymember_ro(
     search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: false })
 }
 
-/// Finds the keys of a GEORADIUS command whose options start at `first`. The last destination wins.
+/// Finds the keys of a GEORADIUS command whose options start at `first`. If several destination keys are
+/// given, the last one is used.
 pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) {
     found(1);
     let (mut indices, mut destination) = (first..args.len(), None);
@@ -137,7 +138,7 @@ fn search(
     Ok(())
 }
 
-/// Logs the replacement of a key with these members.
+/// Logs the commands that overwrite a key with the given members.
 fn log_members(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
     context.log_effect(&[b"DEL", key]);
     let scored: Vec<_> = members.iter().map(|entry| (double::text(entry.score), entry.member)).collect();
@@ -149,7 +150,7 @@ fn log_members(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
 }
 
 impl<'a> Query<'a> {
-    /// Parses a request. `set` is used when the center is a member.
+    /// Parses a request. If the center is specified as a member, it is looked up in `set`.
     fn parse(
         args: &Args<'a>,
         form: SearchVariant,

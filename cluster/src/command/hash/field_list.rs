@@ -1,4 +1,4 @@
-//! `FIELDS count field…`, and the options around it.
+//! Parsing of the `FIELDS count field…` arguments and the options that precede or follow them.
 
 use std::ops::Range;
 

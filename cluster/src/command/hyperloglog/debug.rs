@@ -39,7 +39,7 @@ pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut 
     Ok(())
 }
 
-/// Lists the runs of a sparse value.
+/// Describes the register runs in a sparse HyperLogLog.
 fn describe(value: &[u8]) -> Result<String, CommandError> {
     let mut runs = Vec::new();
     sparse::for_each_run(value, |_, run| {

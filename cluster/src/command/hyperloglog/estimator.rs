@@ -49,7 +49,7 @@ fn murmur_64a(bytes: &[u8]) -> u64 {
 ///
 /// # Errors
 ///
-/// A rank is invalid, or the estimate does not fit in a reply.
+/// Fails if a rank is invalid or the estimate is too large for an integer reply.
 pub(super) fn estimate(ranks: &[u8]) -> Result<i64, CommandError> {
     let mut histogram = [0_u32; 256];
     for rank in ranks {

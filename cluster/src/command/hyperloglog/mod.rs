@@ -75,7 +75,8 @@ fn pfadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     Ok(())
 }
 
-/// Returns each register's maximum rank across the request's keys, and whether any of them is dense.
+/// Returns each register's maximum rank across the request's keys, and whether any key uses the dense
+/// encoding.
 fn union(context: &mut KeyContext<'_>, args: Args<'_>) -> Result<(Vec<u8>, bool), CommandError> {
     let (mut ranks, mut dense) = (vec![0; REGISTERS], false);
     for key in args.from(1) {

@@ -6,7 +6,7 @@
 //! | `01llllll llllllll` | 1 to 16,384 registers that are 0 |
 //! | `1rrrrrll` | 1 to 4 registers with a rank from 1 to 32 |
 //!
-//! Lengths and ranks are stored minus 1.
+//! Each length and rank is stored as its value minus 1.
 
 use super::estimator::REGISTERS;
 use super::{CORRUPT, HEADER_BYTES};
@@ -88,7 +88,8 @@ pub(super) enum RegisterUpdateOutcome {
     Done,
     /// The register already had an equal or higher rank.
     Not,
-    /// Unchanged, because the rank is too high for this encoding or the value would be too large.
+    /// The register was not updated, because the rank is too high for the sparse encoding or the value would
+    /// grow too large.
     NeedsDense,
 }
 

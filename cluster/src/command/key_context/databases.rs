@@ -19,7 +19,7 @@ impl KeyContext<'_> {
     ///
     /// # Errors
     ///
-    /// The argument is not an integer, or the node has no such database.
+    /// Fails if the argument is not an integer or the database does not exist.
     pub fn database_at(&self, args: &Args<'_>, index: usize) -> Result<Database, CommandError> {
         Database::parse(args, index, self.clock.databases.into())
     }

@@ -15,7 +15,7 @@ pub fn del(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-/// `EXISTS key…`: a repeated key counts each time.
+/// `EXISTS key…`: a key that is listed multiple times is counted multiple times.
 ///
 /// # Errors
 ///

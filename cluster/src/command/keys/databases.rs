@@ -11,7 +11,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// The database does not exist, or the key is already in it.
+/// Fails if the destination database does not exist or is the same as the source database.
 pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let from = args.at(1);
     let to = context.database_at(&args, 2)?.stored_key(Database::split(from).1);
@@ -31,7 +31,7 @@ pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// The node is in cluster mode, or has no such database.
+/// Fails if the node is in cluster mode or either database does not exist.
 pub fn swapdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.is_cluster() {
         return Err(CommandError::text("ERR SWAPDB is not allowed in cluster mode"));

@@ -12,7 +12,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or conflicting.
+/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn expire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, ExpiryFormat::Seconds, "expire")
 }
@@ -21,7 +21,7 @@ pub fn expire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or conflicting.
+/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn pexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, ExpiryFormat::Millis, "pexpire")
 }
@@ -30,7 +30,7 @@ pub fn pexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or conflicting.
+/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn expireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, ExpiryFormat::UnixSeconds, "expireat")
 }
@@ -39,7 +39,7 @@ pub fn expireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or conflicting.
+/// Fails if the time is not an integer or is out of range, or if the options are unknown or conflicting.
 pub fn pexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, ExpiryFormat::UnixMillis, "pexpireat")
 }
@@ -54,7 +54,7 @@ pub(crate) struct Conditions {
 }
 
 impl Conditions {
-    /// Adds the conditions at these indices.
+    /// Parses the arguments at the given indices and adds them as conditions.
     pub(crate) fn add(&mut self, args: &Args<'_>, indices: Range<usize>) -> Result {
         for index in indices {
             match () {

@@ -9,7 +9,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// [`CommandError::Syntax`] for any other argument.
+/// Returns [`CommandError::Syntax`] for any argument other than `ASYNC` or `SYNC`.
 pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check(&args)?;
     context.flush(None);
@@ -21,7 +21,7 @@ pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// [`CommandError::Syntax`] for any other argument.
+/// Returns [`CommandError::Syntax`] for any argument other than `ASYNC` or `SYNC`.
 pub fn flushdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check(&args)?;
     context.flush(Some(context.database()));

@@ -34,8 +34,8 @@ const HELP: &[&str] = &[
 ///
 /// # Errors
 ///
-/// Unknown subcommand or wrong number of arguments. `FREQ` requires an LFU policy; `IDLETIME` fails under LFU
-/// or SIEVE.
+/// Fails if the subcommand is unknown or has the wrong number of arguments. `FREQ` also fails unless the
+/// eviction policy is LFU, and `IDLETIME` fails if it is LFU or SIEVE.
 pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.is(1, "help") && args.len() == 2 {
         reply.array(HELP.len());
@@ -80,7 +80,7 @@ pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     Ok(())
 }
 
-/// Returns the name for OBJECT ENCODING.
+/// Returns the encoding name reported by OBJECT ENCODING.
 pub fn encoding(entry: &KeyEntry) -> &'static str {
     match entry {
         KeyEntry::Str(string) if string.is_edited() => "raw",

@@ -1,5 +1,5 @@
 //! Commands that iterate over all keys, locking one partition at a time. In standalone mode, KEYS and DBSIZE
-//! lock them all together.
+//! lock all partitions at once.
 //!
 //! SCAN visits slots in order, and each slot in hash order, which is stable across resizes. It therefore
 //! returns every key that exists for the entire scan, however the tables grow or shrink, and never returns a
@@ -52,7 +52,8 @@ impl Filter<'_> {
 ///
 /// # Errors
 ///
-/// The cursor is invalid, an option is unknown or has no value, or the count is not a positive integer.
+/// Fails if the cursor is invalid, an option is unknown or has no value, or the count is not a positive
+/// integer.
 pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = std::str::from_utf8(args.at(1)).ok().and_then(|text| text.parse().ok());
     let cursor: u64 = cursor.ok_or(CommandError::text("ERR invalid cursor"))?;
@@ -88,8 +89,8 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     Ok(())
 }
 
-/// Calls `visit` on up to roughly `count` entries starting at the cursor. Returns the next cursor, or 0 at
-/// the end.
+/// Calls `visit` on each entry starting at the cursor, and stops after about `count` entries. Returns the
+/// next cursor, or 0 when the scan is complete.
 fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn FnMut(&KeyEntry)) -> u64 {
     let mut from = cursor & ((1 << ORDER_BITS) - 1);
     let mut number = cursor >> ORDER_BITS;

@@ -19,8 +19,8 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// is limited.
 const ELEMENTS_PER_EFFECT: usize = 1_024;
 
-/// Memory limit in bytes for a request's sort keys, and for its result. Patterns can refer to the same large
-/// value many times.
+/// Memory limit for a request's sort keys and for its result, in bytes. The limit is needed because patterns
+/// can refer to the same large value many times.
 const VALUES_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
 /// The GET pattern for the element itself.
@@ -33,11 +33,11 @@ type Value<'a> = Option<Cow<'a, [u8]>>;
 enum SortOption<'a> {
     Descending(bool),
     Alpha,
-    /// LIMIT, with the index of its first number.
+    /// The LIMIT option, with the index of its offset argument.
     Limit(usize),
     By(&'a [u8]),
     Get(&'a [u8]),
-    /// STORE, with the index of its key.
+    /// The STORE option, with the index of its destination key.
     Store(usize),
     Unknown,
 }
@@ -92,14 +92,14 @@ struct Query<'a> {
     offset: usize,
     count: Option<usize>,
     by: Option<&'a [u8]>,
-    /// True if a BY pattern has no `*`, which skips sorting.
+    /// True if the BY pattern contains no `*`, in which case sorting is skipped.
     keeps_order: bool,
     gets: Vec<&'a [u8]>,
     store: Option<&'a [u8]>,
 }
 
 impl<'a> Query<'a> {
-    /// Parses the options. In a cluster, patterns must stay in `slot`.
+    /// Parses the options. In cluster mode, patterns can only refer to keys in `slot`.
     fn parse(args: &Args<'a>, may_store: bool, slot: Option<Slot>) -> Result<Query<'a>> {
         let check = |option: &str, pattern: &[u8]| match slot {
             Some(slot) if slot_of_pattern(pattern) != Some(slot) => Err(CommandError::owned(format!(
@@ -189,8 +189,8 @@ impl<'a> Query<'a> {
 ///
 /// # Errors
 ///
-/// An option is unknown, the key is not a list, set or sorted set, a weight is not a number, or the result is
-/// too large. In a cluster, also if a pattern could refer to another slot.
+/// Fails if an option is unknown, the key is not a list, set or sorted set, a weight is not a number, or the
+/// result is too large. In cluster mode, also fails if a pattern could refer to another slot.
 pub fn sort(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     run(context, &args, true, reply)
 }

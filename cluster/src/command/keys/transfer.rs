@@ -20,7 +20,7 @@ const BAD_DATA: CommandError = CommandError::text("ERR Bad data format");
 ///
 /// # Errors
 ///
-/// [`CommandError::NoSuchKey`] if the key does not exist.
+/// Returns [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     move_to(context, &args, true)?;
     reply.ok();
@@ -31,7 +31,7 @@ pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::NoSuchKey`] if the key does not exist.
+/// Returns [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn renamenx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let moved = move_to(context, &args, false)?;
     reply.flag(moved);
@@ -59,7 +59,7 @@ fn move_to(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> Resu
 ///
 /// # Errors
 ///
-/// An option is unknown, there is no such database, or source and destination are the same.
+/// Fails if an option is unknown, the database does not exist, or the source and destination are the same.
 pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (from, (mut database, name)) = (args.at(1), Database::split(args.at(2)));
     let (mut at, mut replace) = (3, false);
@@ -119,8 +119,8 @@ pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// `BUSYKEY` if the key exists and `REPLACE` is not given. Also fails on an invalid option or time, or a
-/// corrupt dump.
+/// Returns `BUSYKEY` if the key exists and `REPLACE` is not specified. Also fails if an option or time is
+/// invalid, or if the payload is corrupt.
 pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let (mut at, mut replace, mut absolute) = (4, false, false);

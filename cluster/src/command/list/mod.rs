@@ -1,7 +1,6 @@
 //! List commands.
 //!
-//! [`transfer`] has the commands that pop elements to another list or to the client, including the blocking
-//! ones.
+//! [`transfer`] contains the blocking and non-blocking commands that pop elements or move them between lists.
 
 mod transfer;
 

@@ -1,4 +1,4 @@
-//! Commands that pop list elements to another list or to the client, including the blocking ones.
+//! Blocking and non-blocking commands that pop list elements or move them between lists.
 
 use super::pop_many;
 use crate::command::collection::{counted_keys, positive, timeout_ms};

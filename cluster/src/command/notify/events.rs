@@ -7,7 +7,7 @@ use crate::keyspace::entry::NEVER;
 /// A keyspace event's class and name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyspaceEvent {
-    /// The class that enables it.
+    /// The notification class that enables this event.
     pub class: Class,
     /// The name sent to subscribers.
     pub name: &'static str,
@@ -38,7 +38,8 @@ impl KeyspaceEvent {
     }
 }
 
-/// Commands that modify a value, with their events. `del` follows if the value becomes empty.
+/// Commands that modify a value, and the events they generate. A `del` event follows if the value becomes
+/// empty.
 #[rustfmt::skip]
 const CHANGES: &[(&str, KeyspaceEvent)] = &[
     ("append", event(Class::String, "append")),
@@ -210,7 +211,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tables_are_sorted() {
+    fn event_tables_are_sorted() {
         for table in [CHANGES, STORES] {
             assert!(table.is_sorted_by(|a, b| a.0 < b.0));
         }

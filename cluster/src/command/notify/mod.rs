@@ -1,10 +1,10 @@
 //! Keyspace notifications, as in redis-server. Subscribers to `__keyspace@0__:KEY` and `__keyevent@0__:EVENT`
 //! are notified of key changes, where 0 is the database number.
 //!
-//! While a command runs, [`TouchedKeys`] records the keys it changed, created or missed, and [`events`] maps
-//! them to event names. The node publishes them once the change is logged, while still holding the key lock,
-//! so messages arrive in change order. As in redis-server, only this node's subscribers receive them. A
-//! replica publishes the changes it receives from its primary.
+//! While a command runs, [`TouchedKeys`] records key changes, creations and misses, and [`events`] maps them
+//! to event names. The node publishes the events after logging the change and before releasing the key lock,
+//! so they arrive in the same order as the changes. As in redis-server, only this node's subscribers receive
+//! them. A replica publishes events for the changes it receives from its primary.
 
 mod events;
 

@@ -1,4 +1,4 @@
-//! Set intersection, union and difference, either returned or stored in a key.
+//! Set intersection, union and difference. The result is either returned or stored in a key.
 //!
 //! Sets are read one at a time, so a single slot lock suffices and no set is borrowed twice.
 
@@ -60,8 +60,9 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Re
     Ok(all)
 }
 
-/// Returns the members unique to the first set. Picks one of two algorithms by estimated cost. The algorithms
-/// and the choice match Redis, because they also determine the result's encoding.
+/// Returns the members that are only in the first set. Chooses between two algorithms based on their
+/// estimated cost. Both the algorithms and the selection rule match Redis, because they affect the result's
+/// encoding.
 fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
     let mut sizes = Vec::with_capacity(keys.len());
     context.count_lookups(true);

@@ -1,6 +1,6 @@
 //! Set commands.
 //!
-//! [`algebra`] has the commands that combine sets.
+//! [`algebra`] contains the commands that combine sets.
 
 pub(super) mod algebra;
 

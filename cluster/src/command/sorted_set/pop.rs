@@ -17,13 +17,13 @@ enum PopEnd {
 /// Reply format for popped members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ReplyFormat {
-    /// Member and score: ZPOPMIN without a count.
+    /// A member and its score. Used by ZPOPMIN without a count.
     Flat,
-    /// All members with their scores, in pairs in RESP3: ZPOPMIN with a count.
+    /// All popped members and their scores, grouped into pairs in RESP3. Used by ZPOPMIN with a count.
     Many,
-    /// Key, member and score: BZPOPMIN.
+    /// The key, a member and its score. Used by BZPOPMIN.
     WithKey,
-    /// Key and member-score pairs: ZMPOP.
+    /// The key, followed by member-score pairs. Used by ZMPOP.
     KeyAndPairs,
 }
 

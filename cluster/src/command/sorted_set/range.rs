@@ -48,8 +48,8 @@ impl Bounds<'_> {
 }
 
 impl<'a> Query<'a> {
-    /// Parses `start stop [options]` starting at argument `first`. For older commands, the name implies `by`
-    /// and `reverse`.
+    /// Parses `start stop [options]` starting at argument `first`. For the older range commands, `by` and
+    /// `reverse` are determined by the command name.
     fn parse(
         args: Args<'a>,
         first: usize,

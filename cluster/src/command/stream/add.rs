@@ -33,11 +33,11 @@ impl Trim {
 /// XADD's ID argument.
 #[derive(Debug, Clone, Copy)]
 enum RequestedId {
-    /// `*`.
+    /// `*`: the entire ID is generated automatically.
     Next,
-    /// `ms-*`.
+    /// `ms-*`: the sequence number is generated automatically.
     NextOf(u64),
-    /// `ms-seq` or `ms`.
+    /// An explicit ID, written as `ms-seq` or `ms`.
     This(StreamId),
 }
 
@@ -46,7 +46,7 @@ enum RequestedId {
 struct Options {
     trim: Option<Trim>,
     only_there: bool,
-    /// `None` in XTRIM.
+    /// The requested entry ID, or `None` for XTRIM.
     id: Option<RequestedId>,
     /// Index of the first argument after the options and the ID.
     rest: usize,

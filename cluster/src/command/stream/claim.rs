@@ -1,4 +1,4 @@
-//! XCLAIM and XAUTOCLAIM: a consumer takes over pending entries.
+//! XCLAIM and XAUTOCLAIM, which transfer ownership of pending entries to a consumer.
 
 use super::delivery::Delivery;
 use super::read::interval;
@@ -20,11 +20,11 @@ const AUTOCLAIM_ENTRIES_MAX: i64 = i64::MAX / 16;
 struct Options {
     /// FORCE: claim stream entries even if they are not pending.
     forces: bool,
-    /// JUSTID: omit fields from the reply, and do not count a delivery.
+    /// JUSTID: omit fields from the reply and do not increment the delivery count.
     only_ids: bool,
     /// IDLE or TIME: the delivery time in Unix milliseconds.
     delivered_ms: u64,
-    /// RETRYCOUNT.
+    /// RETRYCOUNT: the new delivery count.
     deliveries: Option<u64>,
     /// LASTID: advance the group to at least this ID.
     last_id: StreamId,

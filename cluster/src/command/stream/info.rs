@@ -1,4 +1,4 @@
-//! XINFO.
+//! The XINFO command.
 
 use super::{
     CommandResult, no_group, reply_entries, reply_entry, reply_help, reply_id, reply_number, wrong_options,
@@ -197,7 +197,7 @@ fn reply_progress(stream: &Stream, group: &ConsumerGroup, reply: &mut Reply<'_>)
     }
 }
 
-/// Adds a field with a time in milliseconds, or -1 for never.
+/// Adds a field containing a time in milliseconds, or -1 if the event has never occurred.
 fn reply_time(name: &str, ms: Option<u64>, reply: &mut Reply<'_>) {
     reply.bulk(name.as_bytes());
     reply.int(ms.map_or(-1, u64::cast_signed));

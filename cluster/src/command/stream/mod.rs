@@ -5,8 +5,8 @@
 //! - [`add`]: XADD and XTRIM.
 //! - [`read`]: XRANGE, XREVRANGE and XREAD.
 //! - [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the logged results of reads and claims.
-//! - Consumer groups. [`group`]: XGROUP. [`read_group`]: XREADGROUP. [`pending`]: XACK and XPENDING.
-//!   [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the results of reads and claims, as they are logged.
+//! - [`group`]: XGROUP. [`read_group`]: XREADGROUP. [`pending`]: XACK and XPENDING. [`claim`]: XCLAIM and
+//!   XAUTOCLAIM. [`delivery`]: the logged results of consumer group reads and claims.
 
 mod add;
 mod claim;

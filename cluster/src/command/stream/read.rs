@@ -76,7 +76,8 @@ pub(super) fn xrevrange(
 pub(super) struct StreamReadQuery {
     /// Maximum number of entries per stream; 0 means no limit.
     count: usize,
-    /// `None` if non-blocking. Otherwise the timeout in milliseconds, where `None` means forever.
+    /// The blocking timeout in milliseconds. `None` means that the read does not block, and `Some(None)`
+    /// means that it blocks indefinitely.
     pub(super) block: Option<Option<u64>>,
     /// Index of the first key. The IDs follow the keys.
     first: usize,
@@ -142,7 +143,8 @@ impl StreamReadQuery {
         if self.count == 0 { usize::MAX } else { self.count }
     }
 
-    /// Returns the IDs to read after. `$` is the stream's current last ID, and `+` is the one before it.
+    /// Returns the ID after which to start reading each stream. `$` resolves to the stream's current last ID,
+    /// and `+` to the preceding ID.
     fn ids(&self, context: &mut KeyContext<'_>, args: Args<'_>) -> Result<Vec<StreamId>, CommandError> {
         let mut ids = Vec::with_capacity(self.streams);
         for key in self.keys() {

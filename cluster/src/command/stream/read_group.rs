@@ -1,4 +1,4 @@
-//! XREADGROUP: a consumer reads new entries or rereads its pending ones.
+//! XREADGROUP, which lets a consumer read new entries or reread its pending entries.
 
 use std::ops::Bound;
 
@@ -127,7 +127,7 @@ fn redeliver_pending(
     ids
 }
 
-/// Replies with pending entries. Deleted entries have null instead of fields.
+/// Replies with pending entries. For deleted entries, the field list is null.
 fn reply_history(stream: &Stream, ids: &[StreamId], reply: &mut Reply<'_>) {
     reply.array(ids.len());
     for id in ids {

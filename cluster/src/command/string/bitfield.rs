@@ -43,8 +43,8 @@ struct Operation {
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on a malformed or out-of-range
-/// operation.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a malformed or
+/// out-of-range operation.
 pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     let changes = operations.iter().filter(|operation| operation.change.is_some());
@@ -69,8 +69,8 @@ pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails if an operation is malformed or is
-/// not read-only.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails if an operation
+/// is malformed or is not read-only.
 pub fn bitfield_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     if operations.iter().any(|operation| operation.change.is_some()) {

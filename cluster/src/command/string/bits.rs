@@ -24,8 +24,8 @@ pub(super) fn parse_bit_offset(word: &[u8], unit: usize) -> Result<usize> {
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails if the offset is out of range or the
-/// value is not 0 or 1.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails if the offset is
+/// out of range or the value is not 0 or 1.
 pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let offset = offset(&args)?;
     let bit = match args.int(3) {
@@ -46,8 +46,8 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer or out-of-range
-/// offset.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
+/// or out-of-range offset.
 pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let offset = offset(&args)?;
     let value = context.string(args.at(1))?.unwrap_or_default();
@@ -59,7 +59,7 @@ pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// The operation is unknown, `NOT` has several sources, or a source is not a string.
+/// Fails if the operation is unknown, `NOT` is given more than one source key, or a source is not a string.
 pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let combine: Option<fn(u8, u8) -> u8> = match () {
         () if args.is(1, "and") => Some(|a, b| a & b),
@@ -116,8 +116,8 @@ fn bit_range(start: i64, end: i64, by_bit: bool, len: usize) -> Option<std::ops:
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails if the key exists and the range is
-/// malformed.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails if the key exists
+/// and the range is malformed.
 pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     // As in Redis, a missing key gives 0 before the other arguments are checked.
     let Some(value) = context.string(args.at(1))? else {
@@ -153,8 +153,8 @@ fn count(value: &[u8], range: std::ops::Range<usize>) -> usize {
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails if the bit is not 0 or 1, or the key
-/// exists and the range is malformed.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails if the bit is not
+/// 0 or 1, or the key exists and the range is malformed.
 pub fn bitpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bit = match args.int(2)? {
         bit @ (0 | 1) => bit == 1,

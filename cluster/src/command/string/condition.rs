@@ -1,6 +1,6 @@
 //! Conditions on string values, for optimistic locking: `SET … IFEQ`, DELIFEQ, DELEX and DIGEST.
 //!
-//! Logged as a plain SET or DEL, so replicas never reevaluate the condition.
+//! Conditional writes are logged as a plain SET or DEL, so replicas never reevaluate the condition.
 
 use twox_hash::XxHash3_64;
 
@@ -34,7 +34,7 @@ impl<'a> Condition<'a> {
         Some(Condition { operand: args.get(at + 1)?, by_digest, wants_equal })
     }
 
-    /// Returns true if the condition holds for this value. A missing key differs from every value.
+    /// Returns true if the value satisfies the condition. A missing key never compares equal to a value.
     pub(super) fn holds(&self, value: Option<&[u8]>) -> Result<bool> {
         let is_equal = match value {
             None => false,
@@ -62,7 +62,7 @@ pub fn is_digest(text: &[u8]) -> bool {
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn digest(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let digest = context.string(args.at(1))?.map(digest_of);
     reply.bulk_or_null(digest.as_deref().map(str::as_bytes));
@@ -73,7 +73,7 @@ pub fn digest(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn delifeq(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let holds = context.string(args.at(1))? == Some(args.at(2));
     reply.flag(holds && remove(context, args.at(1)));
@@ -84,7 +84,7 @@ pub fn delifeq(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 ///
 /// # Errors
 ///
-/// The condition is malformed, or a condition is given and the key holds another type.
+/// Fails if the condition is malformed, or if a condition is specified and the value is not a string.
 pub fn delex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     const INVALID: CommandError =
         CommandError::text("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");

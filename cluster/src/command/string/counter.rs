@@ -13,7 +13,8 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or overflow.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
+/// value or overflow.
 pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, 1)
 }
@@ -22,7 +23,8 @@ pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or overflow.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
+/// value or overflow.
 pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, -1)
 }
@@ -31,8 +33,8 @@ pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or argument,
-/// or on overflow.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
+/// value or argument, or on overflow.
 pub fn incrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, args.int(2)?)
 }
@@ -41,8 +43,8 @@ pub fn incrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or argument,
-/// or on overflow.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on a non-integer
+/// value or argument, or on overflow.
 pub fn decrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let decrement = args.int(2)?;
     let negated = decrement.checked_neg().ok_or(CommandError::text("ERR decrement would overflow"))?;
@@ -63,8 +65,8 @@ fn add(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, by: 
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails if the value or increment is not a
-/// float, or the sum is not finite.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails if the value or
+/// increment is not a float, or the sum is not finite.
 pub fn incrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let old = LongDouble::parse(context.string(key)?.unwrap_or(b"0"));

@@ -10,7 +10,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn get(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.bulk_or_null(context.string(args.at(1))?);
     Ok(())
@@ -20,7 +20,7 @@ pub fn get(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.count_lookups(true);
     reply.bulk_or_null(context.string(args.at(1))?);
@@ -34,7 +34,8 @@ pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also fails on an invalid option or time.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value. Also fails on an invalid
+/// option or time.
 pub fn getex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let now = context.now_ms();

@@ -17,7 +17,7 @@ struct CommonRun {
 ///
 /// # Errors
 ///
-/// A key is not a string, the options are invalid, or the strings are too long to compare.
+/// Fails if either value is not a string, the options are invalid, or the strings are too long to compare.
 pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let not_strings = |_| CommandError::text("ERR The specified keys must contain string values");
     let a = context.string(args.at(1)).map_err(not_strings)?.unwrap_or_default().to_vec();

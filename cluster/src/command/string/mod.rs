@@ -21,12 +21,12 @@ use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, QUICK, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
 use super::{CommandGroup, KeySpec, KeysCommand};
 
-/// Every other argument, starting with the first (MSET).
+/// Key positions for MSET: every second argument, starting with the first.
 const PAIRS: KeySpec = KeySpec::Span { first: 1, last: -1, step: 2 };
 /// A count followed by that many key-value pairs (MSETEX).
 const COUNTED_PAIRS: KeySpec = KeySpec::Found { find: multi_key::counted_keys, shown: 0 };
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
-/// All arguments but the first: BITOP.
+/// Key positions for BITOP: every argument except the first.
 const BEHIND_FIRST: KeySpec = KeySpec::Span { first: 2, last: -1, step: 1 };
 const SETS: u32 = WRITE | DENY_OOM;
 const QUICKLY: u32 = SETS | FAST;

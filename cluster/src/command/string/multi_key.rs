@@ -24,11 +24,12 @@ pub fn mget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 
 /// `MSET key value…`
 ///
-/// Atomic with respect to both other clients and crashes.
+/// The write is atomic: other clients never see a partial update, and a crash cannot leave it partially
+/// applied.
 ///
 /// # Errors
 ///
-/// [`CommandError::Arity`] if the last key has no value.
+/// Returns [`CommandError::Arity`] if the last key has no value.
 pub fn mset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check_pairs(&args, "mset")?;
     set_pairs(context, &args);
@@ -40,7 +41,7 @@ pub fn mset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// [`CommandError::Arity`] if the last key has no value.
+/// Returns [`CommandError::Arity`] if the last key has no value.
 pub fn msetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check_pairs(&args, "msetnx")?;
     let new = !args.from(1).step_by(2).any(|key| context.exists(key));
@@ -55,7 +56,7 @@ pub fn msetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// The count or time is invalid, or the options are unknown or conflicting.
+/// Fails if the count or time is invalid, or if the options are unknown or conflicting.
 pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let end = end_of_pairs(&args).ok_or(CommandError::text("ERR invalid numkeys value or out of range"))?;
     if end > args.len() {

@@ -11,8 +11,8 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::StringTooLong`] if the result
-/// is too long.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value, or
+/// [`CommandError::StringTooLong`] if the result is too long.
 pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, tail) = (args.at(1), args.at(2));
     let Some(old) = context.string_len(key)? else {
@@ -30,7 +30,7 @@ pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn strlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.string_len(args.at(1))?.unwrap_or(0));
     Ok(())
@@ -40,8 +40,8 @@ pub fn strlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::NotAnInteger`] if an offset is
-/// not an integer.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value, or
+/// [`CommandError::NotAnInteger`] if an offset is not an integer.
 pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
     let value = context.string(args.at(1))?.unwrap_or_default();
@@ -53,8 +53,8 @@ pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::StringTooLong`] if the result
-/// is too long. Also fails on a negative or non-integer offset.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value, or
+/// [`CommandError::StringTooLong`] if the result is too long. Also fails on a negative or non-integer offset.
 pub fn setrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, value) = (args.at(1), args.at(3));
     let offset =
@@ -86,7 +86,8 @@ pub(super) fn is_backwards(start: i64, end: i64) -> bool {
     start < 0 && end < 0 && start > end
 }
 
-/// Like [`span`], but clamps offsets before the start to the first byte, as in BITPOS.
+/// Like [`span`], but an offset that precedes the start of the string is clamped to the first byte, as in
+/// BITPOS.
 pub(super) fn clamped_span(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
     let size = i64::try_from(len).unwrap_or(i64::MAX);
     let absolute = |index: i64| if index < 0 { index.saturating_add(size).max(0) } else { index };
@@ -99,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn span_stays_in_bounds() {
+    fn range_is_clamped_to_string_length() {
         for (start, end, len, expected) in [
             (0, 16, 0, None),
             (0, -1, 0, None),

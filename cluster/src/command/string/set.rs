@@ -60,8 +60,8 @@ impl<'a> Options<'a> {
 ///
 /// # Errors
 ///
-/// The options are conflicting or unknown, or the time or digest is invalid. With `GET` or a comparison,
-/// [`CommandError::WrongType`] if the key holds another type.
+/// Fails if the options are conflicting or unknown, or if the time or digest is invalid. With `GET` or a
+/// comparison, returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, value) = (args.at(1), args.at(2));
     if args.len() == 3 {
@@ -127,8 +127,8 @@ pub fn setnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 ///
 /// # Errors
 ///
-/// [`CommandError::NotAnInteger`] if the time is not an integer, [`CommandError::InvalidExpire`] if it is not
-/// positive or overflows.
+/// Returns [`CommandError::NotAnInteger`] if the time is not an integer, or [`CommandError::InvalidExpire`]
+/// if it is not positive or overflows.
 pub fn setex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set_with_ttl(context, args, reply, ExpiryFormat::Seconds, "setex")
 }
@@ -137,8 +137,8 @@ pub fn setex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 ///
 /// # Errors
 ///
-/// [`CommandError::NotAnInteger`] if the time is not an integer, [`CommandError::InvalidExpire`] if it is not
-/// positive or overflows.
+/// Returns [`CommandError::NotAnInteger`] if the time is not an integer, or [`CommandError::InvalidExpire`]
+/// if it is not positive or overflows.
 pub fn psetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set_with_ttl(context, args, reply, ExpiryFormat::Millis, "psetex")
 }
@@ -160,7 +160,7 @@ fn set_with_ttl(
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type.
+/// Returns [`CommandError::WrongType`] if the key holds the wrong type of value.
 pub fn getset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.count_lookups(true);
     reply.bulk_or_null(context.string(args.at(1))?);

@@ -18,7 +18,8 @@ const HEAD_STARTS: u64 = 5;
 /// The maximum election jitter is 1/N of the node timeout. Jitter keeps equally ranked replicas from starting
 /// elections simultaneously.
 const JITTERS: u64 = 10;
-/// Election timeout, in node timeouts. The candidate then gives up and retries.
+/// Election timeout, as a multiple of the node timeout. When it elapses, the candidate abandons the election
+/// and retries.
 const VOTE_TIMEOUTS: u64 = 2;
 
 /// Vote request retry interval in milliseconds.
@@ -35,8 +36,8 @@ pub(super) struct Candidacy {
 }
 
 impl Engine {
-    /// The member whose slots this node would take over. `None` unless an election is needed because the
-    /// primary has failed or reports that it is not serving.
+    /// Returns the member whose slots this node would take over, or `None` if no election is needed. An
+    /// election is needed when the primary has failed or reports that it is not serving.
     fn member_to_replace(&self, now: MonotonicTime) -> Option<&Member> {
         let me = self.topology.me();
         let timeout = self.settings.node_timeout_ms;

@@ -26,7 +26,7 @@ pub(super) struct ManualFailover {
 enum HandoverPhase {
     /// The replica is requesting a handover from this primary.
     Asks(NodeId),
-    /// The primary has resigned from this term.
+    /// The primary has stepped down in the given term.
     Resigned(Epoch),
     /// The replica starts an election without coordinating with the primary.
     Forced,
@@ -38,7 +38,7 @@ impl ManualFailover {
         !matches!(self.step, HandoverPhase::Asks(_))
     }
 
-    /// The term from which the primary has resigned.
+    /// The term in which the primary stepped down.
     pub(super) fn resigned(&self) -> Option<Epoch> {
         if let HandoverPhase::Resigned(term) = self.step { Some(term) } else { None }
     }
@@ -47,7 +47,7 @@ impl ManualFailover {
 /// The mode of a `CLUSTER FAILOVER`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FailoverMode {
-    /// The primary hands over. No write is lost.
+    /// The primary performs a coordinated handover. No writes are lost.
     HandOver,
     /// The replica is elected by a majority, whether or not the primary responds. No saved write is lost.
     Force,
@@ -55,7 +55,7 @@ pub enum FailoverMode {
     TakeOver,
 }
 
-/// Failover errors, worded as in Redis where it has an equivalent.
+/// Failover errors. The messages match Redis wherever it has an equivalent error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FailoverError {
     /// This node is an active primary.
@@ -67,7 +67,7 @@ pub enum FailoverError {
     /// The primary is unreachable, so it cannot hand over.
     #[error("Master is down or failed, please use CLUSTER FAILOVER FORCE")]
     PrimaryDown,
-    /// Too few voters are reachable, so resigning would be pointless.
+    /// Too few voters are reachable to elect a new primary, so the current primary does not step down.
     #[error(
         "too few other primaries are reachable to elect this replica. Use CLUSTER FAILOVER TAKEOVER to \
          promote it without a vote"
@@ -85,7 +85,7 @@ impl Engine {
     /// Starts a `CLUSTER FAILOVER`.
     ///
     /// # Errors
-    /// This node is not a replica that could take over in this mode.
+    /// Fails unless this node is a replica that is eligible for this failover mode.
     pub fn fail_over(
         &mut self,
         mode: FailoverMode,
@@ -238,7 +238,7 @@ impl Engine {
         }
     }
 
-    /// Handles the primary's resignation in favor of this replica.
+    /// Handles a notification that the primary has stepped down so that this replica can take over.
     pub(crate) fn handle_resignation(
         &mut self,
         sender: NodeId,

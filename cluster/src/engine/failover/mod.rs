@@ -72,7 +72,7 @@ pub struct ConnectedReplica {
     pub follows: bool,
     /// True if the replica has persisted the log up to this node's promotion, plus every write saved since.
     pub level: bool,
-    /// Time a client has been waiting for this replica to persist a write, in milliseconds.
+    /// How long a client has been waiting for this replica to persist a write, in milliseconds.
     pub behind_ms: u64,
     /// True if the replica has this node's entire log.
     pub caught_up: bool,
@@ -91,7 +91,7 @@ pub(crate) struct Failover {
     votes_from: MonotonicTime,
     /// Leases granted by this voter, keyed by shard.
     promises: BTreeMap<ShardId, Promise>,
-    /// Candidate and epoch of this voter's last vote since startup.
+    /// The candidate that this node last voted for and the epoch of that vote, if it has voted since startup.
     voted: Option<(NodeId, Epoch)>,
     /// The time by which all leases granted by this shard's previous primary will have expired.
     old_promises_until: MonotonicTime,
@@ -100,9 +100,9 @@ pub(crate) struct Failover {
     lease_asked: MonotonicTime,
     /// Voters that will not grant any more leases for this primary's term.
     overruled_by: BTreeSet<NodeId>,
-    /// For each node, the latest in-sync set from this primary that it has acknowledged.
+    /// The latest version of this primary's in-sync set that each node has acknowledged.
     recorded_by: BTreeMap<NodeId, InSyncAck>,
-    /// Replicas that must already acknowledge writes but are not yet in the in-sync set.
+    /// Replicas that are not in the in-sync set yet, but whose acknowledgments are already required.
     joining: BTreeSet<CopyId>,
     /// Disconnected replicas in the committed in-sync set, and when each one disconnected.
     absent: BTreeMap<CopyId, MonotonicTime>,
@@ -232,8 +232,8 @@ impl Engine {
         self.may_serve().then(|| (self.topology.my_id(), self.topology.me().term))
     }
 
-    /// For a primary: true if it has the log that it was elected with and has not resigned. For a replica:
-    /// true if its log is complete.
+    /// True if this node is either a replica with a complete log, or a primary that has not stepped down and
+    /// still has the log it was elected with.
     pub fn is_serving(&self) -> bool {
         if self.topology.me().primary.is_some() { self.failover.log.whole } else { self.is_active_primary() }
     }
@@ -255,9 +255,10 @@ impl Engine {
         me.primary == Some(primary) && term >= self.newest_term(me.shard)
     }
 
-    /// True if a primary in the given term is allowed to replace this replica's data with a shorter log. This
-    /// requires that the primary was elected after the one this replica last synced with, or that this
-    /// replica is out of sync. A primary that is behind an in-sync replica in the same term has lost data.
+    /// True if a primary in the given term is allowed to replace this replica's data with a shorter log.
+    /// Either the term must be newer than the term in which this replica last synced, or the replica must be
+    /// out of sync. Within a single term, a primary whose log is shorter than an in-sync replica's must have
+    /// lost data.
     pub fn may_replace(&self, term: Epoch) -> bool {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let in_sync =
@@ -265,7 +266,7 @@ impl Engine {
         !in_sync || self.topology.log_term.is_none_or(|of_log| term > of_log)
     }
 
-    /// The term of the primary that the log was last in sync with, if there was one.
+    /// The term of the last primary that this node's log was in sync with, if any.
     pub fn log_term(&self) -> Option<Epoch> {
         self.topology.log_term
     }

@@ -16,7 +16,8 @@ use crate::topology::{CopyId, InSyncSet, MonotonicTime, PrimaryState, ShardId};
 const SYNC_TIMEOUT_MS_MAX: u64 = 1_000;
 
 impl Engine {
-    /// True if this node is an active primary: it has the log that it was elected with, and has not resigned.
+    /// True if this node is an active primary, meaning that it has not stepped down and still has the log it
+    /// was elected with.
     pub(crate) fn is_active_primary(&self) -> bool {
         let failover = &self.failover;
         failover.opened
@@ -28,8 +29,9 @@ impl Engine {
                 .is_some_and(|state| !state.resigned && state.store == failover.log.store)
     }
 
-    /// Decides whether this node is still primary after a restart. A primary that lost its log steps down if
-    /// it has replicas, because one of them could be elected, and following this node would erase their data.
+    /// Determines whether this node is still the primary after a restart. A primary that has lost its log
+    /// steps down if it has replicas, so that a replica can be elected. Otherwise, the replicas would erase
+    /// their data by syncing from this node.
     pub(crate) fn check_primary_state(&mut self) {
         if self.topology.me().primary.is_some() {
             return;
@@ -180,9 +182,10 @@ impl Engine {
         self.commit_pending();
     }
 
-    /// Sends the latest in-sync set to nodes that have not recorded it: voters, which use it in elections,
-    /// and replicas, which may become candidates. A pending set is resent even to nodes that have recorded
-    /// it, because voters may report newer terms, which affects which of them can form a quorum.
+    /// Sends the latest in-sync set to the voters and replicas that have not recorded it. Voters use the set
+    /// in elections, and replicas need it to become candidates. A pending set is also resent to nodes that
+    /// have already recorded it, because their replies may report newer terms, which determine the voters
+    /// that can form a quorum.
     fn send_in_sync_set(&mut self) {
         let Some(state) = &self.topology.primary_state else { return };
         let (newest, settles) =

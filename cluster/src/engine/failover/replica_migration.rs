@@ -1,12 +1,12 @@
-//! Replica migration (Redis Cluster specification): a primary with no replicas gets one from a shard with
-//! spares. This applies whether it lost its replicas or was added without any. Redis skips the latter case if
-//! no primary had replicas when it got its first slot.
+//! Replica migration (Redis Cluster specification) moves a spare replica from another shard to a primary that
+//! has no replicas. This applies whether the primary lost its replicas or never had any. Redis skips the
+//! latter case if the cluster had no replicas when the primary was assigned its first slot.
 
 use crate::engine::{Effect, Engine};
 use crate::topology::{Member, MonotonicTime};
 
-/// How long a primary must be without replicas before one migrates from another shard, as a multiple of the
-/// node timeout.
+/// How long a primary must be orphaned before a replica migrates to it from another shard, as a multiple of
+/// the node timeout.
 const ORPHAN_TIMEOUTS: u64 = 5;
 
 impl Engine {

@@ -1,5 +1,6 @@
-//! A process announces its shutdown so that peers need not wait for a timeout. A primary asks a replica to
-//! run `CLUSTER FAILOVER`. A replica is marked as failed as soon as its link closes.
+//! Graceful shutdown. A node announces that it is shutting down so that its peers do not have to wait for a
+//! timeout. If the node is a primary, it requests a `CLUSTER FAILOVER` from a replica. If it is a replica, it
+//! is marked as failed as soon as its link closes.
 
 use std::cmp::Reverse;
 
@@ -59,7 +60,8 @@ impl Engine {
         }
     }
 
-    /// Handles a member's link closing. A replica that just announced its shutdown has now exited.
+    /// Handles a closed link to a member. If the member is a replica that just announced its shutdown, it is
+    /// assumed to have exited.
     pub(crate) fn fail_if_stopped(&mut self, id: NodeId, now: MonotonicTime) {
         let Some(member) = self.topology.member_mut(id) else { return };
         let has_said = member.contact.said_stopping.take().is_some_and(|at| now.since(at) < HANDOVER_MS);

@@ -14,8 +14,8 @@ impl Engine {
         kept.max(self.topology.primary_of(shard).map(|primary| primary.term).unwrap_or_default())
     }
 
-    /// Handles a member's announcement that it was elected in this term. Records the term for its shard, and
-    /// follows the member if the shard is ours.
+    /// Handles a member's announcement that it was elected in the given term. Records the term for the
+    /// member's shard, and starts replicating from the member if this node is in the same shard.
     pub(crate) fn handle_new_primary(&mut self, sender: NodeId, shard: ShardId, term: Epoch) {
         if term < self.newest_term(shard) {
             return;

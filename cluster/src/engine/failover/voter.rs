@@ -1,5 +1,5 @@
-//! Voters are the primaries of other shards. They record in-sync sets and cast votes, persisting each before
-//! they reply.
+//! The voter role, which is performed by the primaries of other shards. Voters record in-sync sets and cast
+//! votes, and persist both before replying.
 
 use std::collections::BTreeMap;
 
@@ -95,7 +95,8 @@ impl Engine {
         others
     }
 
-    /// Sends the latest in-sync set to a candidate that lacks it. Its primary's message may have been lost.
+    /// Sends the latest in-sync set to a candidate that does not have it, in case the original message from
+    /// its primary was lost.
     fn correct_candidate(&mut self, candidate: NodeId, request: &VoteRequest) {
         let recorded = self.topology.shard(request.shard).and_then(|shard| shard.recorded.clone());
         let is_news =

@@ -26,7 +26,7 @@ use crate::engine::{Effect, Engine};
 use crate::keyspace::SlotKeys;
 use crate::topology::{ShardId, Transfer, TransferId, TransferRole};
 
-/// Ticks to wait for a claim on a slot with keys in transit.
+/// Number of ticks to wait for a claim on a slot that has keys in transit.
 const LEAVING_TICKS: u8 = 4;
 
 impl Engine {
@@ -38,8 +38,8 @@ impl Engine {
     /// Records that this node will claim a slot that it imported.
     ///
     /// # Errors
-    /// The slot is already claimed or not importing, there are too many claims, or this node is not a
-    /// primary.
+    /// Fails if the slot is already claimed or is not being imported, there are too many claims, or this node
+    /// is not a primary.
     pub fn claim_imported(&mut self, id: TransferId, slot: Slot) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         self.ensure_not_in_transfer(slot)?;
@@ -66,7 +66,8 @@ impl Engine {
         }
     }
 
-    /// Asks the primary of the old owner's shard whether it has released the slot, unless already confirmed.
+    /// Sends a claim request to the primary of the old owner's shard, unless it has already confirmed that
+    /// the slot was released.
     pub fn send_claim_request(&mut self, id: TransferId) {
         if let Some((shard, slot)) = self.claim_request_target(id)
             && !self.transfers.allowed.contains(&id)
@@ -76,9 +77,9 @@ impl Engine {
         }
     }
 
-    /// The shard to send a claim request to. It must be consulted even if all its nodes are down, because one
-    /// may return with its data. `None` if an administrator has locally unassigned the slot from that shard,
-    /// or forgotten all its nodes.
+    /// Returns the shard to send a claim request to. Its approval is required even if all its nodes are down,
+    /// because a node may recover with its data intact. Returns `None` if an administrator has locally
+    /// unassigned the slot from that shard or removed all of the shard's nodes.
     fn claim_request_target(&self, id: TransferId) -> Option<(ShardId, Slot)> {
         let transfer =
             self.topology.transfers.get(&id).filter(|transfer| transfer.side == TransferRole::Claiming)?;
@@ -120,7 +121,7 @@ impl Engine {
         self.topology.transfers.get(&id).is_some_and(|transfer| transfer.side == TransferRole::Claiming)
     }
 
-    /// True if a manually migrated slot is about to be claimed, by this node or its target.
+    /// True if this node or its migration target is about to claim a manually migrated slot.
     pub fn awaits_claims(&self) -> bool {
         let moves = &self.topology.moves;
         let leaves = |slot: &Slot| moves.migrating.contains_key(slot);
@@ -176,7 +177,7 @@ impl Engine {
     /// Releases a slot that is migrating to `to`. Deferred until any keys in transit have arrived.
     ///
     /// # Errors
-    /// The slot has keys here, or is not migrating to that node.
+    /// Fails if the slot still has keys on this node or is not migrating to the given node.
     pub fn release_slot(&mut self, slot: Slot, to: NodeId, keys: SlotKeys) -> Result<(), ClusterAdminError> {
         self.ensure_primary()?;
         if !self.migrates_to(slot, to) {

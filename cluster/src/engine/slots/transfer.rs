@@ -9,10 +9,10 @@
 //!    receives the claim and deletes the keys.
 //!
 //! After step 1, only the target's shard can determine who owns the slots. If the source gets no response, it
-//! sends a [`Message::TransferQuery`]. The target's primary replies with the owner's claim, or states that it
-//! never took the slots and never will ([`Message::TransferRefused`]), in which case the source reclaims them
-//! in a new epoch. Between steps 2 and 3 there is no reply: the transfer must complete, under a new primary
-//! if necessary.
+//! sends a [`Message::TransferQuery`]. The target's primary replies with either the owner's claim or a
+//! permanent rejection ([`Message::TransferRefused`]). After a rejection, the source reclaims the slots in a
+//! new epoch. Queries received between steps 2 and 3 get no reply, because the transfer must complete, under
+//! a new primary if necessary.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -35,11 +35,12 @@ const ASK_EVERY_MS: u64 = 200;
 /// The engine's in-memory transfer state.
 #[derive(Debug, Default)]
 pub(crate) struct TransferState {
-    /// Transfers driven by a task in this process, which sends its own queries.
+    /// Transfers that have a running task in this process. These tasks send their own queries.
     pub(super) driven: BTreeSet<TransferId>,
-    /// Claims on slots imported key by key that the old owner has released.
+    /// Claims for which the old owner has released the slot. Applies to slots imported key by key.
     pub(super) allowed: BTreeSet<TransferId>,
-    /// Slots whose last keys are in transit, and the ticks elapsed. The target will claim them soon.
+    /// Slots whose last keys are in transit, each with the number of ticks elapsed. The target is expected to
+    /// claim these slots soon.
     pub(crate) leaving: BTreeMap<Slot, u8>,
     /// Transfers that this node has permanently rejected, oldest first.
     refused: VecDeque<TransferId>,
@@ -78,7 +79,7 @@ impl Engine {
     /// Checks that this node can transfer the slots. Returns the target's address.
     ///
     /// # Errors
-    /// The transfer is temporarily or permanently impossible.
+    /// Fails if the slots cannot be transferred. The cause may be temporary or permanent.
     pub fn check_can_hand_off(&self, slots: &SlotSet, to: NodeId) -> Result<Address, ClusterAdminError> {
         if !self.may_serve() {
             return Err(ClusterAdminError::NotPrimary);
@@ -102,10 +103,10 @@ impl Engine {
         if open.count() < TRANSFERS_MAX { Ok(()) } else { Err(ClusterAdminError::TooManyTransfers) }
     }
 
-    /// Checks that this node can accept slots from another.
+    /// Checks that this node can accept slots from another node.
     ///
     /// # Errors
-    /// The transfer is temporarily or permanently impossible.
+    /// Fails if the slots cannot be accepted. The cause may be temporary or permanent.
     pub fn check_can_accept(
         &self,
         id: TransferId,
@@ -136,7 +137,7 @@ impl Engine {
             .map_or(Ok(()), |slot| Err(ClusterAdminError::OnTheMove(slot.number())))
     }
 
-    /// Stops serving and claiming the slots. Returns the epoch of this step.
+    /// Stops serving and claiming the slots. Returns the epoch of the handoff.
     ///
     /// # Errors
     /// Same as [`Engine::check_can_hand_off`].
@@ -180,14 +181,14 @@ impl Engine {
     /// the data. Returns the epoch of the new claim.
     ///
     /// # Errors
-    /// This node is no longer a primary or already owns the slots, or the old owner has not released them
-    /// yet.
+    /// Fails if this node is no longer a primary or already owns the slots, or if the old owner has not
+    /// released them yet.
     pub fn complete(&mut self, id: TransferId) -> Result<Epoch, ClusterAdminError> {
         self.take_ownership(id)?;
         Ok(self.broadcast_claim())
     }
 
-    /// Batch variant for slots imported key by key. Returns the claims that succeeded.
+    /// Completes a batch of claims on slots that were imported key by key. Returns the claims that succeeded.
     pub fn complete_claims(&mut self, ids: impl Iterator<Item = TransferId>) -> Vec<TransferId> {
         let made: Vec<TransferId> = ids.filter(|id| self.take_ownership(*id).is_ok()).collect();
         if !made.is_empty() {
@@ -196,7 +197,7 @@ impl Engine {
         made
     }
 
-    /// Takes ownership of a transfer's slots without announcing it yet.
+    /// Takes ownership of the transferred slots, but does not announce the change yet.
     fn take_ownership(&mut self, id: TransferId) -> Result<(), ClusterAdminError> {
         if !self.may_serve() {
             return Err(ClusterAdminError::NotPrimary);
@@ -273,8 +274,8 @@ impl Engine {
         self.notify_slots_lost(outcome.lost);
     }
 
-    /// Records that no local task drives a transfer anymore. If its slots were handed off, this node starts
-    /// querying the target.
+    /// Records that a transfer's local task has stopped. If the slots were already handed off, this node
+    /// starts querying the target.
     pub fn detach_transfer(&mut self, id: TransferId) {
         self.transfers.driven.remove(&id);
     }
@@ -397,7 +398,8 @@ impl Engine {
         })
     }
 
-    /// Clears transfer state on following a new primary. `other_shard` is true if it is in a different shard.
+    /// Clears the transfer state when this node switches to a new primary. `other_shard` is true if the new
+    /// primary is in a different shard.
     pub(crate) fn clear_transfers(&mut self, other_shard: bool) {
         self.transfers.driven.clear();
         self.transfers.allowed.clear();

@@ -45,7 +45,7 @@ fn message_event(sender: NodeId, message: Message) -> EngineEvent {
 }
 
 #[test]
-fn meet_discovers_peer_id_and_local_address() {
+fn cluster_meet_discovers_peer_id_and_local_address() {
     let mut network = Network::new(2, 1);
     network.meet(0, 1);
     assert!(network.run_until(5_000, |n| n.all_agree() && n.ownership_view(0).len() == 2));
@@ -56,7 +56,7 @@ fn meet_discovers_peer_id_and_local_address() {
 }
 
 #[test]
-fn new_node_is_gossiped_to_all_members() {
+fn all_members_discover_new_node_through_gossip() {
     let mut network = Network::with_cluster(4, 2);
     assert!(network.run_until(5_000, |n| n.all_agree() && n.ownership_view(3).len() == 4));
 }
@@ -73,7 +73,7 @@ fn unanswered_handshake_times_out() {
 }
 
 #[test]
-fn handshake_can_outlast_short_node_timeout() {
+fn handshake_can_take_longer_than_a_short_node_timeout() {
     let mut network = Network::new(2, 3);
     network.silent[1] = true;
     network.meet(0, 1);
@@ -84,7 +84,7 @@ fn handshake_can_outlast_short_node_timeout() {
 }
 
 #[test]
-fn meet_with_own_address_does_not_add_a_member() {
+fn cluster_meet_with_own_address_does_not_add_a_member() {
     let mut network = Network::new(1, 4);
     network.meet(0, 0);
     network.run(3_000);
@@ -92,7 +92,7 @@ fn meet_with_own_address_does_not_add_a_member() {
 }
 
 #[test]
-fn repeated_meet_adds_member_only_once() {
+fn repeated_cluster_meet_adds_member_only_once() {
     let mut network = Network::with_cluster(2, 5);
     network.meet(0, 1);
     network.meet(1, 0);
@@ -101,7 +101,7 @@ fn repeated_meet_adds_member_only_once() {
 }
 
 #[test]
-fn ping_from_unknown_node_gets_pong_but_is_not_trusted() {
+fn unknown_node_receives_a_pong_but_is_not_trusted() {
     let mut network = Network::with_cluster(3, 6);
     let before = network.ownership_view(0);
     let rumor = GossipEntry {
@@ -156,7 +156,7 @@ fn gossip_does_not_restore_forgotten_node() {
 }
 
 #[test]
-fn heartbeats_reveal_address_change() {
+fn address_change_is_detected_from_heartbeats() {
     let mut network = Network::with_cluster(3, 10);
     let moved = network.id(1);
     let mut told = heartbeat(Vec::new());
@@ -168,7 +168,7 @@ fn heartbeats_reveal_address_change() {
 }
 
 #[test]
-fn restart_with_tls_is_not_mistaken_for_duplicate() {
+fn node_restarted_with_tls_is_not_treated_as_a_duplicate() {
     let mut network = Network::with_cluster(3, 11);
     let restarted = network.id(1);
     let mut told = heartbeat(Vec::new());

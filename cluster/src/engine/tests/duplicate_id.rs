@@ -9,7 +9,7 @@ use crate::topology::MonotonicTime;
 const FIRST: usize = 0;
 const DUPLICATE: usize = 3;
 
-/// Three primaries, plus a spare host for a process started from a copy of the first one's files.
+/// Creates three primaries, plus a spare host for running a copy of the first primary.
 fn three_primaries(seed: u64) -> Network {
     let mut network = Network::new(4, seed);
     network.silent[DUPLICATE] = true;

@@ -38,7 +38,7 @@ fn one_failure_report_does_not_mark_a_node_as_failed() {
 }
 
 #[test]
-fn minority_primary_stops_serving_until_majority_returns() {
+fn primary_stops_serving_while_majority_is_unreachable() {
     let mut network = Network::with_cluster(3, 3);
     silence(&mut network, 1);
     silence(&mut network, 2);
@@ -72,7 +72,7 @@ fn brief_network_outage_does_not_mark_nodes_as_failed() {
 }
 
 #[test]
-fn overdue_pong_resets_link_despite_incoming_traffic() {
+fn link_is_reset_on_pong_timeout_despite_incoming_traffic() {
     let mut network = Network::with_cluster(3, 9);
     let asked_on =
         |n: &Network, of| n.engines[0].topology().member(n.id(of)).and_then(|m| m.contact.open_link());
@@ -85,7 +85,7 @@ fn overdue_pong_resets_link_despite_incoming_traffic() {
 }
 
 #[test]
-fn restarted_node_serves_only_after_reaching_majority() {
+fn restarted_node_serves_requests_only_after_contacting_a_majority() {
     let mut network = Network::with_cluster(3, 6);
     silence(&mut network, 1);
     silence(&mut network, 2);

@@ -188,7 +188,7 @@ proptest! {
     }
 
     #[test]
-    fn forged_messages_preserve_topology_invariants(seed: u64) {
+    fn forged_messages_cannot_break_topology_invariants(seed: u64) {
         let mut network = Network::with_cluster(3, seed);
         let me = network.id(0);
         let mut liar = MessageForger { rng: Rng::from_seed(seed), names: (0..3).map(|n| network.id(n)).collect() };

@@ -80,7 +80,7 @@ fn all_nodes_learn_new_owner_of_migrated_slot() {
 }
 
 #[test]
-fn migration_lost_in_crash_leaves_slot_with_old_owner() {
+fn slot_keeps_old_owner_if_migration_state_is_lost_in_a_crash() {
     for forgetful in [&[0][..], &[1], &[0, 1]] {
         let (mut network, slot) = cluster_with_migration(6);
         let (from, to) = (network.id(0), network.id(1));
@@ -167,7 +167,7 @@ fn released_slot_keeps_its_owner_until_claimed() {
 }
 
 #[test]
-fn released_slot_rejects_other_changes() {
+fn other_changes_to_a_released_slot_are_rejected() {
     let (mut network, slot) = cluster_with_migration(12);
     let [from, to, third] = [0, 1, 2].map(|node| network.id(node));
     release_slot(&mut network, slot, 0, to);
@@ -291,7 +291,7 @@ fn third_node_updates_slot_owner_only_after_a_claim() {
 }
 
 #[test]
-fn other_claims_do_not_reassign_importing_slot() {
+fn slot_being_imported_is_not_reassigned_by_other_claims() {
     let (mut network, slot) = cluster_with_migration(2);
     let (from, third) = (network.id(0), network.id(2));
     // Meanwhile, the third node takes the slot in a higher epoch.

@@ -1,4 +1,4 @@
-//! A simulated network, with seed-determined link failures, message loss and reordering.
+//! A simulated network with link failures, message loss and reordering, all determined by a random seed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -24,7 +24,7 @@ enum Delivery {
     Message { link: LinkId, remote: usize, sender: NodeId, message: Box<Message> },
 }
 
-/// Several engines, and the messages between them.
+/// A set of engines and the messages in flight between them.
 pub(crate) struct Network {
     pub(crate) engines: Vec<Engine>,
     pub(crate) now: u64,
@@ -32,7 +32,7 @@ pub(crate) struct Network {
     pub(crate) loss: u64,
     /// Maximum message delay in milliseconds.
     pub(crate) delay_ms_max: u64,
-    /// Nodes that neither receive nor send.
+    /// Nodes that cannot send or receive messages.
     pub(crate) silent: Vec<bool>,
     /// For each node, the slots that its engine has reported as lost.
     pub(crate) lost: Vec<SlotSet>,
@@ -212,7 +212,8 @@ impl Network {
         self.dead.extend(self.ends.keys().copied().filter(asks));
     }
 
-    /// Runs until the condition holds or `ms` elapses. Returns true if it holds.
+    /// Runs until the condition is met or `ms` milliseconds have elapsed. Returns true if the condition was
+    /// met.
     pub(crate) fn run_until(&mut self, ms: u64, mut done: impl FnMut(&Network) -> bool) -> bool {
         let end = self.now + ms;
         while !done(self) {
@@ -367,7 +368,7 @@ impl Network {
 
 /// State that cannot be recovered from peers: the members, and this node's claims and votes.
 struct DurableState {
-    /// ID, address, and whether it has failed.
+    /// Each member's ID, address and failure flag.
     members: Vec<(NodeId, Option<Address>, bool)>,
     epochs: (Epoch, Epoch),
     slots: SlotSet,
@@ -385,8 +386,8 @@ impl DurableState {
         }
     }
 
-    /// True if this state needs no further save when `earlier` is already on disk. Slots that this node no
-    /// longer owns are ignored.
+    /// True if this state does not need to be saved, given that `earlier` is already on disk. Slots that this
+    /// node no longer owns are ignored.
     fn is_covered_by(&self, earlier: &DurableState) -> bool {
         self.members == earlier.members
             && self.epochs == earlier.epochs

@@ -29,7 +29,7 @@ fn epoch_collision_resolves_to_distinct_epochs() {
 }
 
 #[test]
-fn higher_epoch_claim_wins_and_loser_is_notified() {
+fn claim_with_higher_epoch_wins_and_losing_node_is_notified() {
     let mut network = Network::with_cluster(3, 2);
     let all_of_first = network.engines[0].topology().me().slots().clone();
     // Node 1 takes node 0's slots in a new epoch while node 0 is unreachable.

@@ -16,7 +16,7 @@ pub(crate) struct Traffic {
     pub(crate) bytes: u64,
     /// Number of `nodes.conf` writes.
     pub(crate) saves: u64,
-    /// Number of messages in each tenth of a second.
+    /// Number of messages in each 100 ms interval.
     by_tenth: BTreeMap<u64, u64>,
 }
 

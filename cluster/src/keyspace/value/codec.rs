@@ -104,7 +104,8 @@ impl<'a> ValueReader<'a> {
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if the input is empty, [`DecodeError::Version`] on a version mismatch.
+    /// Returns [`DecodeError::Truncated`] if the input is empty, or [`DecodeError::Version`] on a version
+    /// mismatch.
     pub fn open(bytes: &'a [u8]) -> Result<ValueReader<'a>, DecodeError> {
         match bytes.first() {
             None => Err(DecodeError::Truncated),
@@ -117,7 +118,7 @@ impl<'a> ValueReader<'a> {
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if no complete varint follows.
+    /// Returns [`DecodeError::Truncated`] if the varint is incomplete.
     pub fn varint(&mut self) -> Result<u64, DecodeError> {
         varint_at(self.bytes, &mut self.at).ok_or(DecodeError::Truncated)
     }
@@ -126,7 +127,8 @@ impl<'a> ValueReader<'a> {
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if no complete varint follows, [`DecodeError::Damaged`] if it is too large.
+    /// Returns [`DecodeError::Truncated`] if the varint is incomplete, or [`DecodeError::Damaged`] if it is
+    /// too large.
     pub fn varint_u32(&mut self) -> Result<u32, DecodeError> {
         u32::try_from(self.varint()?).map_err(|_| DecodeError::Damaged("number exceeds 32 bits"))
     }
@@ -135,7 +137,7 @@ impl<'a> ValueReader<'a> {
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if the remaining input is too short for the count or the items.
+    /// Returns [`DecodeError::Truncated`] if the remaining input is too short for the count or the items.
     pub fn count(&mut self, bytes_each: usize) -> Result<usize, DecodeError> {
         let count = usize::try_from(self.varint()?).map_err(|_| DecodeError::Truncated)?;
         let room = (self.bytes.len() - self.at) / bytes_each.max(1);
@@ -146,7 +148,7 @@ impl<'a> ValueReader<'a> {
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if the value ends too early.
+    /// Returns [`DecodeError::Truncated`] if the value ends too early.
     pub fn bytes(&mut self) -> Result<&'a [u8], DecodeError> {
         bytes_at(self.bytes, &mut self.at).ok_or(DecodeError::Truncated)
     }
@@ -155,7 +157,7 @@ impl<'a> ValueReader<'a> {
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if the value ends too early.
+    /// Returns [`DecodeError::Truncated`] if the value ends too early.
     pub fn double(&mut self) -> Result<f64, DecodeError> {
         let end = self.at.checked_add(8).ok_or(DecodeError::Truncated)?;
         let bytes = self.bytes.get(self.at..end).and_then(|bytes| bytes.try_into().ok());
@@ -167,7 +169,7 @@ impl<'a> ValueReader<'a> {
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Trailing`] if any bytes remain.
+    /// Returns [`DecodeError::Trailing`] if any bytes remain.
     pub fn finish(self) -> Result<(), DecodeError> {
         if self.at == self.bytes.len() { Ok(()) } else { Err(DecodeError::Trailing) }
     }

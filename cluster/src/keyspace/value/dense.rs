@@ -4,7 +4,7 @@
 //! This has three advantages:
 //!
 //! - The order does not depend on hash bits, so it is the same on every node.
-//! - Picking a random element only takes a random index.
+//! - A random element can be selected simply by generating a random index.
 //! - A back-to-front scan visits every record that is present throughout, regardless of insertions and
 //!   removals. Records only move toward the front, which the scan has not reached yet.
 //!
@@ -15,7 +15,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 use std::hash::{BuildHasher, Hasher};
 
-/// Capacity below which the collection is never shrunk, in records.
+/// Minimum capacity, in records, at which the collection is considered for shrinking.
 const SHRINK_MIN: usize = 64;
 
 /// A keyed element of a [`DenseTable`].
@@ -58,7 +58,8 @@ struct IndexEntry {
 pub struct Removed<R> {
     /// The removed record.
     pub record: R,
-    /// The removed record's position, now occupied by the former last record, if any.
+    /// The position the record was removed from. The record that was previously last, if any, has been moved
+    /// here.
     pub at: usize,
 }
 
@@ -78,7 +79,7 @@ impl<R: Record> DenseTable<R> {
         self.records.len()
     }
 
-    /// True if there are no entries.
+    /// Returns true if there are no entries.
     pub fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
@@ -204,7 +205,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn matches_set_model(steps in proptest::collection::vec((any::<bool>(), 0u16..200), 0..600)) {
+        fn behaves_like_reference_set(steps in proptest::collection::vec((any::<bool>(), 0u16..200), 0..600)) {
             let mut dense = DenseTable::with_capacity(0);
             let mut model = BTreeSet::new();
             for (add, number) in steps {
@@ -228,7 +229,7 @@ mod tests {
         }
 
         #[test]
-        fn scan_visits_every_retained_record(
+        fn scan_visits_every_record_that_is_not_removed(
             count in 1usize..20,
             changes in proptest::collection::vec((any::<bool>(), 0u16..300), 0..200),
         ) {

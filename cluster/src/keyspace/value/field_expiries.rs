@@ -7,10 +7,11 @@ use crate::keyspace::entry::NEVER;
 /// Estimated size of the two trees' root nodes, in bytes.
 const ROOTS_BYTES: usize = 352;
 
-/// Estimated bytes per expiry across both trees, whose nodes are about two-thirds full.
+/// Estimated memory usage of one expiry time across both trees, in bytes. Assumes that tree nodes are about
+/// two-thirds full.
 const DEADLINE_BYTES: usize = 48;
 
-/// Expiry times in Unix milliseconds. Fields without one use no memory here.
+/// Field expiry times in Unix milliseconds. Nothing is stored for fields that do not expire.
 #[derive(Debug, Clone, Default)]
 pub(super) struct FieldExpiries {
     by_position: BTreeMap<u32, u64>,

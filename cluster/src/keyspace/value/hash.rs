@@ -38,11 +38,11 @@ enum Repr {
 struct ExpiringHash {
     fields: DenseTable<Field>,
     deadlines: FieldExpiries,
-    /// When the partition next checks the hash for expiry, in Unix milliseconds, or [`NEVER`].
+    /// The time of the partition's next expiry check for this hash, in Unix milliseconds, or [`NEVER`].
     scheduled: u64,
 }
 
-/// Name length, name and value in a single allocation.
+/// A hash field, with its name length, name and value stored in a single allocation.
 #[derive(Debug, Clone)]
 struct Field(Box<[u8]>);
 
@@ -133,7 +133,7 @@ impl Hash {
         }
     }
 
-    /// Sets a field and clears its expiry. Returns true if it is new.
+    /// Sets a field and clears its expiry. Returns true if the field is new.
     pub fn set(&mut self, name: &[u8], value: &[u8]) -> bool {
         if let Repr::Packed(packed) = &mut self.repr {
             if name.len() > HASH_PACKED_BYTES_MAX || value.len() > HASH_PACKED_BYTES_MAX {
@@ -217,7 +217,7 @@ impl Hash {
         if let Repr::Expiring(expiring) = &self.repr { expiring.deadlines.earliest() } else { NEVER }
     }
 
-    /// Returns the latest field expiry, or [`NEVER`] if any field lacks one.
+    /// Returns the latest field expiry time, or [`NEVER`] if any field does not expire.
     pub fn latest_expiry(&self) -> u64 {
         match &self.repr {
             Repr::Expiring(expiring) if expiring.deadlines.len() == self.len() => expiring.deadlines.latest(),
@@ -240,7 +240,7 @@ impl Hash {
         names
     }
 
-    /// Returns when the partition next checks the hash for expiry, or [`NEVER`].
+    /// Returns the time of the partition's next expiry check for this hash, or [`NEVER`].
     #[inline]
     pub(in crate::keyspace) fn scheduled_at(&self) -> u64 {
         if let Repr::Expiring(expiring) = &self.repr { expiring.scheduled } else { NEVER }
@@ -271,8 +271,8 @@ impl Hash {
         }
     }
 
-    /// Returns the field at `index` in [`Hash::iter`] order. O(1) for a large hash; for a small one, scans at
-    /// most `HASH_PACKED_ENTRIES_MAX` fields.
+    /// Returns the field at `index` in [`Hash::iter`] order. This is O(1) for a large hash, and scans at most
+    /// `HASH_PACKED_ENTRIES_MAX` fields for a small hash.
     pub fn at(&self, index: usize) -> Option<(&[u8], &[u8])> {
         match &self.repr {
             Repr::Packed(packed) => {
@@ -323,7 +323,7 @@ impl Hash {
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes or a duplicate field.
+    /// Returns [`DecodeError`] on a version mismatch, truncated input, trailing bytes or a duplicate field.
     pub fn decode(bytes: &[u8]) -> Result<Hash, DecodeError> {
         let with_deadlines = bytes.strip_prefix(&[WITH_DEADLINES]);
         let mut reader = ValueReader::open(with_deadlines.unwrap_or(bytes))?;

@@ -1,7 +1,7 @@
 //! Actual allocation sizes. A value's `memory_bytes` counts jemalloc size classes, not requested bytes.
 
-/// Returns the size jemalloc reserves for an allocation of `bytes`: multiples of 16 up to 128, then four
-/// classes per doubling.
+/// Returns the size that jemalloc reserves for an allocation of `bytes`. Size classes are multiples of 16 up
+/// to 128. Above that, there are four classes for each power of two.
 pub const fn allocation_size(bytes: usize) -> usize {
     match bytes {
         0 => 0,

@@ -22,7 +22,7 @@ impl IntSet {
         self.bytes.len() / usize::from(self.width.max(1))
     }
 
-    /// True if there are no entries.
+    /// Returns true if there are no entries.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
@@ -32,7 +32,7 @@ impl IntSet {
         allocation_size(self.bytes.capacity())
     }
 
-    /// Returns the integer at `index`, in ascending order.
+    /// Returns the integer at `index`. Integers are sorted in ascending order.
     pub fn at(&self, index: usize) -> Option<i64> {
         let width = usize::from(self.width);
         let bytes = self.bytes.get(index * width..(index + 1) * width)?;

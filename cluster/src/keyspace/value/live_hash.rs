@@ -1,4 +1,4 @@
-//! A read view of a hash that hides expired fields.
+//! A read-only view of a hash that hides expired fields.
 //!
 //! A primary removes expired fields before a command accesses the hash. A replica must keep them until the
 //! removal is replicated, so it hides them instead.
@@ -9,7 +9,7 @@ use super::Hash;
 #[derive(Debug, Clone, Copy)]
 pub struct LiveHash<'h> {
     hash: &'h Hash,
-    /// The view's time in Unix milliseconds, or 0 if no field has expired.
+    /// The time used to check for expired fields, in Unix milliseconds, or 0 if no field has expired.
     now_ms: u64,
 }
 

@@ -6,7 +6,7 @@
 //! # Layout
 //!
 //! - [`hash`], [`list`], [`set`], [`sorted_set`], [`stream`]: the types.
-//! - [`packed`], [`int_set`]: small values, in one allocation.
+//! - [`packed`], [`int_set`]: small values stored in a single allocation.
 //! - [`dense`]: large values, indexed by key.
 //! - `field_expiries`: hash field expiry; [`live_hash`]: a hash view that hides expired fields.
 //! - [`codec`]: base file encoding; [`heap`]: actual allocation sizes.
@@ -38,7 +38,7 @@ pub trait Collection: Default + Into<Value> {
     /// Returns the value if it has this type.
     fn of(value: &Value) -> Option<&Self>;
 
-    /// Returns the value mutably if it has this type.
+    /// Returns a mutable reference to the value if it has this type.
     fn of_mut(value: &mut Value) -> Option<&mut Self>;
 }
 
@@ -72,7 +72,8 @@ macro_rules! types {
             ///
             /// # Errors
             ///
-            /// The tag is unknown, or the value is corrupt or empty. The error message gives the cause.
+            /// Fails if the tag is unknown, or if the value is corrupt or empty. The error message gives the
+            /// cause.
             pub fn decode(tag: u8, bytes: &[u8]) -> Result<Value, String> {
                 let value: Value = match tag {
                     $($tag => $type::decode(bytes).map_err(|error| format!("{}: {error}", $name))?.into(),)*
@@ -132,7 +133,7 @@ types! {
     Set in Set, 3, "set", false;
     /// Unique strings ordered by score.
     SortedSet in SortedSet, 4, "zset", false;
-    /// Entries in ascending ID order.
+    /// A stream of entries in ascending ID order.
     Stream in Box<Stream>, 5, "stream", true;
 }
 
@@ -141,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_round_trip_by_tag() {
+    fn values_round_trip_with_their_type_tag() {
         let mut hash = Hash::new();
         hash.set(b"f", b"v");
         let value = Value::from(hash);

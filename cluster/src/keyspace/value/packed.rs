@@ -23,7 +23,7 @@ pub type Packed = PackedStrings<true>;
 /// Packed strings without length suffixes, which can only be traversed forward. Used by hashes and sets.
 pub type ForwardPacked = PackedStrings<false>;
 
-/// Offset of an entry, or the end of the last one.
+/// The offset of an entry, or the offset just past the last entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position(usize);
 
@@ -75,7 +75,8 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         Position(self.bytes.len())
     }
 
-    /// Returns the entry at a position and the next position, or `None` at the end.
+    /// Returns the entry at the given position along with the position of the next entry, or `None` at the
+    /// end.
     pub fn entry(&self, at: Position) -> Option<(&[u8], Position)> {
         let mut begin = at.0;
         let length = varint_at(&self.bytes, &mut begin)? as usize;
@@ -96,8 +97,8 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         Some((self.bytes.get(begin..end)?, Position(own)))
     }
 
-    /// Returns the position of entry `index`, or the end if out of range. Two-way collections are searched
-    /// from the nearer end.
+    /// Returns the position of entry `index`, or the end position if the index is out of range. Bidirectional
+    /// collections are searched from whichever end is closer.
     pub fn position(&self, index: usize) -> Position {
         if index >= self.len {
             return self.end();
@@ -151,7 +152,7 @@ impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
         self.splice(at.0, next.0, entry);
     }
 
-    /// Inserts a string before the entry at a position, or at the end.
+    /// Inserts a string before the entry at the given position, or appends it if that is the end position.
     pub fn insert(&mut self, at: Position, entry: &[u8]) {
         if at == self.end() {
             return self.push_back(entry);
@@ -394,7 +395,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn packed_matches_deque_model(steps in proptest::collection::vec(step(), 0..80)) {
+        fn packed_list_matches_deque_model(steps in proptest::collection::vec(step(), 0..80)) {
             let mut packed = Packed::new();
             let mut model: VecDeque<Vec<u8>> = VecDeque::new();
             for step in steps {
@@ -438,7 +439,7 @@ mod tests {
     }
 
     #[test]
-    fn find_honors_stride() {
+    fn find_with_stride_checks_only_every_nth_entry() {
         let mut packed = Packed::new();
         for entry in [b"a", b"b", b"b", b"x"] {
             packed.push_back(entry);

@@ -161,7 +161,7 @@ impl Set {
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes or a duplicate member.
+    /// Returns [`DecodeError`] on a version mismatch, truncated input, trailing bytes or a duplicate member.
     pub fn decode(bytes: &[u8]) -> Result<Set, DecodeError> {
         let mut reader = ValueReader::open(bytes)?;
         let count = reader.count(1)?;

@@ -1,8 +1,8 @@
 //! Access control: authenticates clients and checks requests against user permissions.
 //!
 //! A session caches its user's permissions and reloads them before a batch if any user has changed.
-//! Unrestricted sessions cache nothing, so the check costs one branch. [`requirements`]: the permissions a
-//! request requires.
+//! Unrestricted sessions cache nothing, so the check costs only a single branch. The [`requirements`] module
+//! determines which permissions a request needs.
 
 pub mod requirements;
 
@@ -34,12 +34,12 @@ pub enum Context {
     Lua,
 }
 
-/// Checks a request against the session user's permissions. `args` has the correct arity and the names as
-/// sent by the client. Denials are recorded in `ACL LOG`.
+/// Checks a request against the permissions of the session's user. `args` must have the correct arity and
+/// contain the names exactly as the client sent them. Denials are recorded in `ACL LOG`.
 ///
 /// # Errors
 ///
-/// The user lacks access to the command or one of its keys, channels or databases.
+/// Fails if the user does not have access to the command or to one of its keys, channels or databases.
 #[inline]
 pub fn check(
     node: &Node,
@@ -190,7 +190,7 @@ pub fn enforce(node: &Node, session: &mut Session) -> bool {
     is_revoked(&node.users.all(&node.keyspace.globals), &session.client)
 }
 
-/// Closes connections that rely on a revoked permission, except client `spared`.
+/// Closes all connections that rely on a revoked permission, except for the client identified by `spared`.
 pub(super) fn close_revoked(node: &Node, spared: Option<u64>) {
     let users = node.users.all(&node.keyspace.globals);
     for client in node.clients.all() {

@@ -28,7 +28,7 @@ static PLACES: LazyLock<Vec<OnceLock<CatalogIndices>>> =
 /// The first part of a request that the user cannot access.
 #[derive(Debug)]
 pub struct Denial {
-    /// The kind of object denied.
+    /// The kind of object to which access was denied.
     pub denied: DenialReason,
     /// The object's name.
     pub object: Vec<u8>,
@@ -55,7 +55,8 @@ pub fn has_command(user: &AclUser, name: &str) -> bool {
 ///
 /// # Errors
 ///
-/// No selector allows the entire request. Returns the denial from the selector that got furthest.
+/// Fails if no selector allows the entire request. The error is the denial from the selector that came
+/// closest to allowing it.
 pub fn check(
     user: &AclUser,
     found: ResolvedCommand,
@@ -101,7 +102,7 @@ struct AccessRequest<'n> {
 }
 
 impl AccessRequest<'_> {
-    /// Returns 0 if the current database is denied.
+    /// Returns 0 if access to the current database is denied.
     fn denied_database(&self, selector: &Selector, database: Database) -> Option<usize> {
         if selector.has_all_databases() {
             return None;

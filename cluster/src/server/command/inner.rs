@@ -1,4 +1,4 @@
-//! Commands that run inside a transaction or a script, which holds their locks.
+//! Runs commands inside a transaction or script that has already acquired the required locks.
 
 use rustidocs_runtime::time::Instant;
 
@@ -12,7 +12,7 @@ use crate::server::timing;
 ///
 /// # Errors
 ///
-/// Any error from the handler.
+/// Returns any error from the handler.
 pub fn run(
     context: &mut SessionContext<'_>,
     running: &mut Transaction<'_>,
@@ -38,7 +38,8 @@ pub fn run(
     }
 }
 
-/// Feeds a command to monitors, executes it with `run`, and records stats. An error becomes the reply.
+/// Sends a command to MONITOR clients, executes it with `run`, and records statistics. If the command fails,
+/// the error is sent as the reply.
 pub fn run_instrumented<'c>(
     context: &mut SessionContext<'c>,
     (found, args): (ResolvedCommand, Args<'_>),

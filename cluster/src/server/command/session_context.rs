@@ -1,4 +1,4 @@
-//! A command's view of the connection and node.
+//! The context that gives a command access to its connection and the node.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::node::Node;
 use crate::server::blocked::BlockReason;
 use crate::server::session::Session;
 
-/// A command's view of the connection and node.
+/// The context that gives a command access to its connection and the node.
 pub struct SessionContext<'c> {
     /// The node.
     pub node: &'c Arc<Node>,
@@ -44,7 +44,8 @@ impl<'c> SessionContext<'c> {
         self.effects.is_none()
     }
 
-    /// Evicts keys if memory is full. Returns false if it is still full. EXEC does this beforehand.
+    /// Evicts keys if the memory limit has been reached. Returns false if not enough memory could be freed.
+    /// In a transaction, EXEC performs the eviction before running any commands.
     pub fn evict_if_needed(&mut self) -> bool {
         let effects = self.effects.as_deref_mut().filter(|_| self.config.maxmemory != 0);
         effects.is_none_or(|effects| {
@@ -80,7 +81,8 @@ impl<'c> SessionContext<'c> {
         self.blocked_on = Some(event);
     }
 
-    /// Returns whether to close the connection, and the blocking event, if any.
+    /// Returns whether the connection should be closed, along with the event that the client is blocked on,
+    /// if any.
     pub(crate) fn finish(self) -> (bool, Option<BlockReason>) {
         (self.close, self.blocked_on)
     }

@@ -18,7 +18,8 @@ pub struct Subcommand {
 /// Runs the subcommand given by argument 1.
 ///
 /// # Errors
-/// The subcommand is unknown, the number of arguments is wrong, or the subcommand itself returns an error.
+/// Fails if the subcommand is unknown, the number of arguments is wrong, or the subcommand itself returns an
+/// error.
 pub fn run(
     family: &str,
     members: &[Subcommand],

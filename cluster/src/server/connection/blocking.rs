@@ -154,7 +154,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Hands the connection to replication until it closes.
+    /// Uses the connection as a replication link until the connection closes.
     async fn feed(&mut self, replica: ReplicaState) -> Result<(), CloseReason> {
         poll_fn(|cx| self.poll_flush(cx)).await?;
         self.session.client.is_replica.store(true, Ordering::Relaxed);
@@ -166,7 +166,7 @@ impl Connection {
         Err(CloseReason::Gone)
     }
 
-    /// Hands the connection to slot import until it closes.
+    /// Uses the connection to import slots until the connection closes.
     async fn import(&mut self, offer: Offer) -> Result<(), CloseReason> {
         poll_fn(|cx| self.poll_flush(cx)).await?;
         let stream = self.stream.tcp().ok_or(CloseReason::Gone)?;
@@ -286,7 +286,7 @@ impl Connection {
     }
 
     /// Awaits a future while sending push messages and buffering requests without running them. The
-    /// connection may close first.
+    /// connection may close before the future completes.
     async fn drive_until<T>(&mut self, future: impl Future<Output = T>) -> Result<T, CloseReason> {
         let mut future = pin!(future);
         poll_fn(|cx| {

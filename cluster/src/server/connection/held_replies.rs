@@ -21,7 +21,7 @@ use crate::server::barrier::{self, Barrier};
 /// though their writes have not been sent to the replicas.
 const SENT_MS_MAX: u64 = 500;
 
-/// The state of held replies.
+/// The state of replies that are being held back.
 pub(super) struct HeldReplies {
     generation: Generation,
     leader: Option<LeaderState>,
@@ -31,7 +31,7 @@ pub(super) struct HeldReplies {
 enum LeaderState {
     /// Yielding to other connections.
     Yielding,
-    /// The log is being written, with this timeout.
+    /// A log write is in progress. Contains the timeout for that write.
     Writing(Pin<Box<Sleep>>),
 }
 

@@ -110,8 +110,9 @@ fn bearer_token(headers: &HeaderMap) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"Bearer ").then_some(token)
 }
 
-/// True if the request is addressed to this node. A page can point its own hostname at 127.0.0.1 (DNS
-/// rebinding), making the node look same-origin; only `Host` reveals this.
+/// Returns true if the request is addressed to this node. A web page can point its own hostname at 127.0.0.1
+/// (DNS rebinding), making the node appear to have the same origin. This can only be detected from the `Host`
+/// header.
 fn is_own_host(config: &Config, headers: &HeaderMap) -> bool {
     // Browsers always send the `Host` header.
     let Some(host) = headers.get(HOST) else { return true };

@@ -23,7 +23,7 @@ pub(super) type Result<T = Response> = std::result::Result<T, HttpError>;
 /// The media type for messages.
 pub(super) const TEXT: &str = "text/plain; charset=utf-8";
 
-/// A request's head and its connection's addresses.
+/// The head of an HTTP request, along with the addresses of its connection.
 pub(super) struct RequestContext {
     pub(super) node: Arc<Node>,
     pub(super) head: Parts,
@@ -36,8 +36,8 @@ pub(super) struct RequestContext {
 }
 
 impl RequestContext {
-    /// Parses the query. Rejects parameters not in `known`, since a misspelled `ttl` would otherwise keep a
-    /// key forever.
+    /// Parses the query string. Rejects parameters that are not in `known`, since a misspelled `ttl` would
+    /// otherwise create a key that never expires.
     pub(super) fn query(&self, known: &[&'static str]) -> Result<QueryParams> {
         let mut query = QueryParams(Vec::new());
         for pair in self.head.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {

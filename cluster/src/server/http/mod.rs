@@ -43,7 +43,7 @@ use crate::node::Node;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(NODE_HTTP_REQUEST_MS_MAX);
 
-/// Counts a connection while it is open.
+/// A guard that includes a connection in the open connection count until it is dropped.
 struct ConnectionGuard<'n>(&'n Node);
 
 impl Drop for ConnectionGuard<'_> {

@@ -16,7 +16,8 @@ const SECONDS_DEFAULT: u64 = 30;
 const SECONDS_MAX: u64 = 45;
 const _: () = assert!(SECONDS_MAX * 1_000 < NODE_HTTP_REQUEST_MS_MAX);
 
-/// Samples per CPU second. Not 100, to avoid sampling in lockstep with periodic work.
+/// Number of samples per second of CPU time. This is deliberately not 100, to avoid sampling in lockstep with
+/// periodic work.
 const SAMPLES_PER_S: i32 = 99;
 
 /// Samples in these libraries are dropped, since unwinding from them can deadlock.

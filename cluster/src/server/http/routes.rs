@@ -102,7 +102,7 @@ async fn join(exchange: &RequestContext) -> Result {
     Ok(response(StatusCode::ACCEPTED, TEXT, "Handshake started. Run CLUSTER NODES to check the result.\n"))
 }
 
-/// `/healthz`. Unauthenticated, so it reveals no details.
+/// Handles `/healthz`. This endpoint requires no authentication, so it does not reveal any details.
 fn health(node: &Node) -> Result {
     let trouble = match () {
         () if node.replication.is_partial() => "The node is still syncing.",

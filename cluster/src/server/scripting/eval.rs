@@ -53,7 +53,7 @@ pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
 pub struct ScriptEnv {
     /// False if the node is out of memory.
     pub has_room: bool,
-    /// False inside EXEC.
+    /// False if the script is running inside EXEC.
     pub is_whole_request: bool,
 }
 
@@ -101,7 +101,7 @@ pub fn run(
 ///
 /// # Errors
 ///
-/// Compilation fails or the cache is full.
+/// Fails if the script does not compile or the cache is full.
 pub(super) fn load(node: &Node, source: &[u8], stays: bool, now_ms: u64) -> Result<Arc<Script>> {
     let sha = sha1_hex(source);
     // SHA-1 can collide. An attacker with a colliding pair must not be able to substitute one script for the
@@ -149,7 +149,7 @@ pub fn is_read_only(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u6
     flags.is_some_and(|flags| flags.has(ScriptFlags::NO_WRITES))
 }
 
-/// A compiled script or function and its request's key count.
+/// A compiled script or function, along with the number of keys in the request.
 struct Code<'c> {
     function: Function,
     name: &'c str,
@@ -165,7 +165,8 @@ fn key_count(args: &Args<'_>, malformed: CommandError) -> Result<usize> {
     }
 }
 
-/// Returns the declared keys' slot in cluster mode. Routing guarantees there is only one.
+/// Returns the slot of the declared keys in cluster mode. Routing guarantees that they are all in the same
+/// slot.
 fn declared_slot(context: &SessionContext<'_>, spec: &CommandSpec, args: &Args<'_>) -> Option<Slot> {
     let has_keys = context.config.cluster_enabled && spec.keys.has_all_keys(args);
     has_keys.then(|| Slot::for_key(args.at(3)))

@@ -1,4 +1,4 @@
-//! Commands called from scripts, checked the same way as client commands.
+//! Runs commands called from scripts, applying the same checks as for client commands.
 
 use std::sync::atomic::Ordering;
 
@@ -83,7 +83,7 @@ impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
 }
 
 impl ScriptHost<'_, '_, '_> {
-    /// Checks that the script may run a command, and takes a lock for it.
+    /// Checks that the script is allowed to run a command, and acquires a lock for that command.
     fn admit(&mut self, found: ResolvedCommand, args: &Args<'_>) -> Result<(), CommandError> {
         let (node, config, spec) = (self.context.node, self.context.config, found.spec);
         if !spec.accepts_arity(args.len()) {

@@ -20,7 +20,7 @@ use crate::rdb::libraries;
 /// is replaced.
 const COMPILED_MAX: usize = 2_000;
 
-/// Maximum total script source per interpreter, in bytes.
+/// Maximum total size of script source code per interpreter, in bytes.
 const COMPILED_BYTES_MAX: usize = 8 << 20;
 
 /// Time limit for a new library to register its functions, as in Redis.
@@ -44,7 +44,7 @@ fn interpreter() -> Result<Interpreter, CommandError> {
     Interpreter::new(rng::random_u64()).map_err(error)
 }
 
-/// The host used while loading code. Provides no commands and aborts at this deadline.
+/// The host used while loading code. It provides no commands and aborts loading at the given deadline.
 struct LoadHost(Instant);
 
 impl ScriptHost for LoadHost {
@@ -68,11 +68,11 @@ struct CompiledScripts {
     bytes: usize,
 }
 
-/// Runs `work` on the script interpreter with the given script compiled.
+/// Ensures that the given script is compiled, then runs `work` on the script interpreter.
 ///
 /// # Errors
 ///
-/// The script cannot be compiled, or `work` fails.
+/// Fails if the script cannot be compiled or `work` returns an error.
 pub(super) fn with_script<T>(
     script: &Script,
     work: impl FnOnce(&mut Interpreter, Function) -> Result<T, CommandError>,
@@ -118,7 +118,7 @@ pub(super) struct Libraries {
     pub(super) loaded: Vec<Library>,
     /// Each function's position in `loaded`, keyed by lowercase name.
     places: BTreeMap<Vec<u8>, (usize, usize)>,
-    /// Set if a stored library failed to load. It may have come from an import.
+    /// Set if a stored library failed to load, which can happen with imported libraries.
     pub(super) failure: Option<CommandError>,
 }
 
@@ -127,7 +127,7 @@ impl Libraries {
     ///
     /// # Errors
     ///
-    /// No interpreter is available.
+    /// Fails if no interpreter is available.
     pub(super) fn load(stored: Arc<[u8]>) -> Result<Libraries, CommandError> {
         let (loaded, places) = Default::default();
         let mut all = Libraries {
@@ -150,7 +150,7 @@ impl Libraries {
     ///
     /// # Errors
     ///
-    /// The library is malformed, fails, or reuses an existing function name.
+    /// Fails if the library is malformed, raises an error, or reuses an existing function name.
     pub(super) fn add(&mut self, source: &[u8]) -> Result<(), CommandError> {
         self.add_with_timeout(source, LOAD_TIME_MAX).map_err(error)
     }
@@ -179,7 +179,7 @@ impl Libraries {
 ///
 /// # Errors
 ///
-/// No interpreter is available, or `work` fails.
+/// Fails if no interpreter is available or `work` returns an error.
 pub(super) fn with_libraries<T>(
     node: &Node,
     work: impl FnOnce(&mut Libraries) -> Result<T, CommandError>,

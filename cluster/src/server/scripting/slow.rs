@@ -49,7 +49,7 @@ pub(super) struct Timer<'t> {
 }
 
 impl<'t> Timer<'t> {
-    /// Creates a script's timer. `slow` is set on a rerun.
+    /// Creates a timer for a script. `slow` is set when the script is being rerun.
     pub(super) fn new(
         name: &'t str,
         call: Option<Args<'t>>,
@@ -81,7 +81,7 @@ impl<'t> Timer<'t> {
         self.ended.is_some()
     }
 
-    /// Returns the script's registration if it was aborted for a rerun.
+    /// Returns the script's registration if the script was aborted in order to be rerun.
     pub(super) fn into_restart(self) -> Option<SlowScriptGuard> {
         self.slow.filter(|_| self.may_restart)
     }
@@ -149,7 +149,7 @@ fn busy_error(script: &SlowScript) -> CommandError {
 ///
 /// # Errors
 ///
-/// BUSY if the deadline has passed.
+/// Returns BUSY if the deadline has passed.
 #[cold]
 pub fn blocked_until(
     node: &Node,
@@ -166,7 +166,7 @@ pub fn blocked_until(
     if Instant::now() < until { Ok(Some(until)) } else { Err(busy_error(&script)) }
 }
 
-/// SCRIPT KILL, or FUNCTION KILL.
+/// Handles SCRIPT KILL and FUNCTION KILL.
 ///
 /// # Errors
 ///

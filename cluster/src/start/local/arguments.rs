@@ -11,7 +11,8 @@ const PORT_DEFAULT: u16 = 7_000;
 /// Default node count: the smallest cluster that keeps a majority after losing one node.
 const NODES_DEFAULT: u16 = 3;
 
-/// With at least this many nodes, half are replicas, giving three or more primaries with a replica each.
+/// The minimum node count at which half of the nodes become replicas. This gives at least three primaries,
+/// each with a replica.
 const NODES_WITH_REPLICAS: usize = 6;
 
 /// The output of `local --help`.

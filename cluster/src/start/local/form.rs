@@ -1,6 +1,7 @@
 //! Forms a cluster from in-process nodes, using the same commands as `redis-cli --cluster create`.
 //!
-//! Each step first checks what is already done, so a restart, even midway, only runs the remaining steps.
+//! Each step first checks whether it has already been completed, so only the remaining steps run after a
+//! restart, even if setup was interrupted.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //! and forms a cluster automatically. Node `i` listens on port `P + i` and stores its files in `D/PORT`. With
 //! six or more nodes, half are replicas.
 //!
-//! - [`arguments`]: argument parsing. [`form`]: forms the cluster.
+//! - [`arguments`]: parses the arguments. [`form`]: forms the cluster.
 
 pub mod arguments;
 pub mod form;
@@ -15,7 +15,7 @@ pub use self::arguments::LocalArgs;
 /// Starts all nodes. If one fails to start, stops the others.
 ///
 /// # Errors
-/// The error from the first node that failed.
+/// Returns the error from the first node that failed to start.
 pub fn start(settings: &[RawSettings]) -> Result<Vec<RunningNode>, NodeError> {
     settings.iter().cloned().map(RunningNode::start).collect()
 }

@@ -10,7 +10,7 @@
 //!
 //! - `moves`: the slot migrations last reported by this replica's primary. `->>-` marks slots that the
 //!   primary has released.
-//! - `inForce`: the committed in-sync set. `proposed`: the pending one.
+//! - `inForce`: the committed in-sync set. `proposed`: the pending in-sync set.
 //! - COPIES: comma-separated `node:store` pairs, one per shard member, or `-` if there are none.
 //! - SLOTS: comma-separated `first-last` ranges.
 
@@ -93,7 +93,7 @@ pub fn render_transfers(transfers: &Transfers, moves: &SlotMoves) -> String {
 /// Parses the tokens after `moves`.
 ///
 /// # Errors
-/// The tokens are not in the format written by [`render_transfers`].
+/// Fails if the tokens are not in the format written by [`render_transfers`].
 pub fn parse_moves(words: &[&str]) -> Result<SlotMoves, &'static str> {
     let mut moves = SlotMoves::default();
     words.iter().try_for_each(|word| moves.read(word))?;

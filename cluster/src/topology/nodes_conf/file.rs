@@ -21,7 +21,7 @@ pub enum LoadError {
     /// The file cannot be read.
     #[error("cannot read {path}: {source}")]
     Read {
-        /// The file.
+        /// The path to the file.
         path: PathBuf,
         /// The OS error.
         source: io::Error,
@@ -29,7 +29,7 @@ pub enum LoadError {
     /// The file is corrupt.
     #[error("{path} is damaged: {source}")]
     Damaged {
-        /// The file.
+        /// The path to the file.
         path: PathBuf,
         /// The location and kind of corruption.
         source: ParseNodesConfError,
@@ -37,7 +37,7 @@ pub enum LoadError {
     /// The journal is corrupt.
     #[error("{path} is damaged at byte {offset}, and newer records follow")]
     Journal {
-        /// The journal.
+        /// The path to the journal.
         path: PathBuf,
         /// Byte offset of the unreadable record.
         offset: usize,
@@ -99,7 +99,7 @@ impl UnsyncedRecord {
     /// Syncs the record.
     ///
     /// # Errors
-    /// Returns any OS error. The contents must then be rewritten with [`NodesConf::checkpoint`].
+    /// Fails on an I/O error. The contents must then be rewritten with [`NodesConf::checkpoint`].
     pub fn sync(&self) -> io::Result<()> {
         self.journal.sync(self.text)
     }
@@ -137,7 +137,7 @@ impl NodesConf {
     /// Writes and syncs `text`. A crash during the call leaves either the old or the new contents.
     ///
     /// # Errors
-    /// An OS error. The old contents remain valid.
+    /// Fails on an I/O error. The old contents remain valid.
     pub fn save(&mut self, text: &str) -> io::Result<()> {
         self.append(text, true)
     }
@@ -146,7 +146,7 @@ impl NodesConf {
     /// once the record returned by [`NodesConf::unsynced`] has been synced.
     ///
     /// # Errors
-    /// An OS error. The old contents remain valid.
+    /// Fails on an I/O error. The old contents remain valid.
     pub fn write(&mut self, text: &str) -> io::Result<()> {
         self.append(text, false)
     }
@@ -216,7 +216,7 @@ impl NodesConf {
     /// Writes `text` to the main file (a checkpoint).
     ///
     /// # Errors
-    /// An OS error. The old contents remain valid.
+    /// Fails on an I/O error. The old contents remain valid.
     pub fn checkpoint(&mut self, text: &str) -> io::Result<()> {
         let usable = self.end.take().map(|end| end.journal).filter(|journal| !journal.has_failed());
         let base = rng::random_u64();
@@ -255,12 +255,12 @@ fn append_extension(path: &Path, extension: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Loads the file and its journal. Returns `None` if the file is missing or empty, as Redis leaves it when
-/// its first start is interrupted. An orphaned journal is ignored.
+/// Loads the file and its journal. Returns `None` if the file is missing or empty (Redis leaves an empty file
+/// if its first startup is interrupted). An orphaned journal is ignored.
 ///
 /// # Errors
-/// The file exists but is unreadable or corrupt. A node that has lost its id and slots must not rejoin under
-/// a new id.
+/// Fails if the file exists but is unreadable or corrupt, because a node that has lost its ID and slots must
+/// not rejoin under a new ID.
 pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
     let text = match fs::read_to_string(path) {
         Ok(text) => text,
@@ -464,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn torn_tail_is_dropped_and_earlier_corruption_is_reported() {
+    fn incomplete_last_record_is_dropped_but_earlier_corruption_is_reported() {
         let folder = TestDir::new("torn");
         let mut conf = NodesConf::new(folder.file());
         for epoch in 100..104 {
@@ -484,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn saves_even_if_journal_cannot_be_created() {
+    fn config_is_saved_even_if_journal_cannot_be_created() {
         let folder = TestDir::new("without");
         fs::create_dir(folder.journal()).unwrap();
         let mut conf = NodesConf::new(folder.file());
@@ -502,7 +502,7 @@ mod tests {
     }
 
     #[test]
-    fn error_names_corrupt_file() {
+    fn error_includes_name_of_corrupt_file() {
         let folder = TestDir::new("damaged");
         fs::write(folder.file(), "nonsense").unwrap();
         let error = load(&folder.file()).unwrap_err().to_string();

@@ -39,7 +39,7 @@ pub struct RecordPosition {
     pub number: u32,
 }
 
-/// Corruption at this byte offset: an incomplete record followed by later ones.
+/// The byte offset of an incomplete record that is followed by other records, which indicates corruption.
 #[derive(Debug, PartialEq, Eq)]
 pub struct CorruptRecord(pub usize);
 
@@ -155,7 +155,7 @@ mod tests {
         }
 
         #[test]
-        fn torn_last_record_is_dropped(texts in texts(1), torn in any::<prop::sample::Index>()) {
+        fn incomplete_last_record_is_dropped(texts in texts(1), torn in any::<prop::sample::Index>()) {
             let whole = journal(&texts[..texts.len() - 1]).len() - 4 * SECTOR_BYTES;
             let mut bytes = journal(&texts);
             // The rest of the record is still unwritten: zeros, or leftovers from an older record.

@@ -1,15 +1,16 @@
 //! `nodes.conf`: a node's persistent state, in Redis's text format.
 //!
-//! There is one line per node in `CLUSTER NODES` format, then `vars currentEpoch N lastVoteEpoch N`. Our
-//! extensions follow: one line per shard with records, one per unfinished slot transfer, and one for the
-//! primary state. Nodes in handshake are omitted because their ids are temporary.
+//! The file has one line per node in `CLUSTER NODES` format, followed by
+//! `vars currentEpoch N lastVoteEpoch N`. Our extensions come next: a line for each shard that has records, a
+//! line for each unfinished slot transfer, and a line for the primary state. Nodes that are still in the
+//! handshake are omitted because their IDs are temporary.
 //!
 //! - [`parse`]: the parser. It is strict: a corrupt file aborts startup.
 //! - [`extensions`]: our extra lines for shards and transfers.
 //! - [`file`]: the file on disk, synced before the node sends anything that depends on it. Its last line,
 //!   `journal NUMBER`, identifies its journal.
-//! - [`journal`]: the changes since the file was replaced. The file is replaced when the journal is a second
-//!   old.
+//! - [`journal`]: the changes made since the file was last replaced. The file is replaced once the journal is
+//!   one second old.
 
 pub mod extensions;
 pub mod file;

@@ -30,7 +30,7 @@ pub enum ParseNodesConfError {
     Whole(&'static str),
 }
 
-/// A parsed line, not yet checked against the others.
+/// A parsed line that has not yet been validated against the other lines.
 struct ParsedNode {
     member: Member,
     slots: SlotSet,
@@ -41,10 +41,10 @@ struct ParsedNode {
 /// Parses the contents of `nodes.conf`.
 ///
 /// # Errors
-/// - A line that neither Redis 7.0 nor this node would write.
-/// - Two nodes with the same id or the same slot.
-/// - No `myself`, or more than one.
-/// - A replica with slots.
+/// - Fails if a line is not in a format written by Redis 7.0 or by this node.
+/// - Fails if two nodes have the same ID or own the same slot.
+/// - Fails unless exactly one node is marked `myself`.
+/// - Fails if a replica owns slots.
 pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
     let mut nodes: Vec<ParsedNode> = Vec::new();
     let (mut shards, mut state, mut epochs, mut log_term) = (BTreeMap::new(), None, None, None);
@@ -241,7 +241,7 @@ mod tests {
     use crate::topology::{ShardId, Transfer, TransferId, TransferRole};
     use proptest::prelude::*;
 
-    /// Written by redis-server 7.0.15.
+    /// A sample file written by redis-server 7.0.15.
     const OF_REDIS: &str = "\
 35937b1015e794f960f6be191a41f5e16e4ef87a 127.0.0.1:41001@51001 myself,master - 0 0 1 connected 0-5460
 0ca2f6862794e4fba984bd4d84a6c598d0af49a4 127.0.0.1:41003@51003 master - 0 1795253401823 3 connected 10923-16383
@@ -327,7 +327,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn primary_migrations_round_trip_on_replica() {
+    fn migrations_reported_by_primary_round_trip_in_replica_config() {
         let line = "moves [93->>-0ca2f6862794e4fba984bd4d84a6c598d0af49a4] [94->-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]\n";
         let topology = parse(&format!("{OF_REDIS}{line}")).unwrap();
         assert_eq!(topology.primary_moves.migrating.len(), 2);
@@ -341,7 +341,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn corruption_is_rejected_with_line_number() {
+    fn corrupt_file_error_includes_line_number() {
         let broken = |from: &str, to: &str| parse(&OF_REDIS.replacen(from, to, 1)).unwrap_err().to_string();
         assert_eq!(broken("myself,", ""), "exactly one node must be flagged myself");
         assert_eq!(broken("0-5460", "0-16384"), "line 1: invalid slot");

@@ -6,7 +6,7 @@ use crate::support::server::TestServer;
 /// Enough memory for a few thousand test keys.
 const MAXMEMORY: &str = "2mb";
 
-/// A number of keys that fits well within the memory limit.
+/// A key count that is small enough to stay well within the memory limit.
 const KEPT: usize = 500;
 
 fn start(policy: &str) -> TestServer {
@@ -27,7 +27,8 @@ fn count_existing(client: &mut RawClient, name: &str, count: usize) -> usize {
     (0..count).filter(|_| format!("{:?}", client.read()) != ":-2").count()
 }
 
-/// Reads all these keys in one pipeline, so they are more recent than earlier writes even on a slow machine.
+/// Reads the given keys in one pipeline, so that they count as more recently used than keys written earlier,
+/// even on a slow machine.
 fn touch(client: &mut RawClient, name: &str, count: usize) {
     (0..count).for_each(|number| client.send_line(&format!("GET {name}{number}")));
     (0..count).for_each(|_| drop(client.read()));
@@ -59,7 +60,7 @@ fn noeviction_rejects_writes_instead_of_evicting() {
 }
 
 #[test]
-fn eviction_policies_stay_near_limit_without_rejecting_writes() {
+fn eviction_keeps_memory_near_limit_without_rejecting_writes() {
     for policy in [
         "allkeys-lru",
         "allkeys-lfu",

@@ -8,8 +8,8 @@ use crate::conformance::scripts::assert_matches_redis;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// Waits until `size` keys remain. DBSIZE includes expired keys that have not been removed yet, and does not
-/// check any key.
+/// Waits until `size` keys remain. DBSIZE counts expired keys that have not been removed yet, and does not
+/// trigger their removal.
 fn wait_for_size(client: &mut RawClient, size: usize) {
     wait::until("the keys are given back", || client.cmd("DBSIZE") == format!(":{size}"));
 }
@@ -86,7 +86,7 @@ fn expired_key_is_hidden_before_it_is_deleted() {
 }
 
 #[test]
-fn gt_and_lt_reject_an_equal_expiry() {
+fn gt_and_lt_options_reject_an_unchanged_expiry() {
     assert_matches_redis(
         &[],
         "a SET k v
@@ -105,7 +105,7 @@ fn gt_and_lt_reject_an_equal_expiry() {
 }
 
 #[test]
-fn debug_can_disable_active_expiry() {
+fn debug_command_can_disable_active_expiry() {
     let server = TestServer::start(&["--enable-debug-command", "yes"]);
     let mut client = server.connect();
     for line in ["DEBUG SET-ACTIVE-EXPIRE 0", "MULTI", "SET a v PX 1", "SET b v PX 1", "DEBUG SLEEP 0.3"] {

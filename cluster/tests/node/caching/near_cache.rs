@@ -1,4 +1,4 @@
-//! The near cache of `rustidocs_runtime::client`, on our nodes and on redis-server.
+//! Tests the near cache in `rustidocs_runtime::client` against both our nodes and redis-server.
 
 use rustidocs_runtime::client::{Client, Command, NearCache};
 use rustidocs_runtime::testing::{TestDir, TestNode, wait};
@@ -23,7 +23,7 @@ async fn get(cache: &NearCache, key: &str) -> String {
     cache.get(key).await.unwrap().map_or("missing".into(), |value| String::from_utf8_lossy(&value).into())
 }
 
-/// Reads a key until it is served from memory.
+/// Reads a key repeatedly until it is served from the near cache.
 async fn warm(cache: &NearCache, key: &str) {
     let before = cache.hits();
     wait::until_async("the key is cached", || async {
@@ -80,7 +80,7 @@ fn cache_is_bypassed_when_node_is_unreachable() {
 }
 
 #[test]
-fn cache_follows_failover() {
+fn cache_keeps_working_after_failover() {
     let mut cluster = crate::clustering::proxy::with_replicas();
     let key = tag_at(&cluster, 1);
     run(&cluster.url(), async |client, cache| {

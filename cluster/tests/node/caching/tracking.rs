@@ -25,7 +25,7 @@ fn assert_invalidated(client: &mut RawClient, key: &str) {
 }
 
 #[test]
-fn pushes_match_redis() {
+fn push_messages_match_redis() {
     assert_matches_redis(
         &[],
         "a ? HELLO 3
@@ -131,7 +131,7 @@ fn options_and_errors_match_redis() {
 }
 
 #[test]
-fn noloop_suppresses_only_own_changes() {
+fn noloop_suppresses_invalidations_only_for_own_writes() {
     let server = TestServer::start(&[]);
     let (mut client, mut other) = (tracking_client(server.node.port()), server.connect());
     check(&mut client, "CLIENT TRACKING ON NOLOOP → +OK\nMULTI → +OK\nSET k v → +QUEUED\nGET k → +QUEUED");

@@ -34,7 +34,7 @@ fn without_times(nodes: &str) -> Vec<String> {
 }
 
 #[test]
-fn garbage_on_bus_has_no_effect() {
+fn invalid_data_on_cluster_bus_has_no_effect() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let mut wire = cluster.node(0).wire();
     let picture = |wire: &mut rustidocs_runtime::testing::wire::BlockingConnection| {

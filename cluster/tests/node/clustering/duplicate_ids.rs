@@ -6,7 +6,7 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-/// How long the test checks that nothing changes: several node timeouts.
+/// How long the test watches for unexpected changes. This spans several node timeouts.
 const WATCHED: Duration = Duration::from_secs(4);
 
 /// Interval between checks.

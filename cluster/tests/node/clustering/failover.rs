@@ -43,7 +43,7 @@ fn synced_cluster() -> Cluster {
     cluster
 }
 
-/// Sets a key on its owner, and waits until it is saved.
+/// Sets a key on the node that owns it and waits until the write is saved.
 fn save(client: &mut RawClient, key: &str, value: &str) {
     assert_eq!(client.call(&["SET", key, value]).text, b"OK");
     assert_eq!(client.cmd("WAITAOF 1 0 5000").split(',').next(), Some("*[:1"));
@@ -113,17 +113,17 @@ fn resumed_primary_needs_a_majority_to_acknowledge_writes() {
 /// The point at which a client considers a write complete.
 #[derive(Debug, Clone, Copy)]
 enum AckLevel {
-    /// After the reply.
+    /// The write is complete once the reply arrives.
     One,
-    /// After the reply with CLIENT CONSISTENCY QUORUM.
+    /// The write is complete once the reply arrives on a connection that uses CLIENT CONSISTENCY QUORUM.
     Quorum,
-    /// After WAITAOF confirms that the write is on disk. The document service does the same before reporting
-    /// an edit as saved.
+    /// The write is complete once WAITAOF confirms that it is on disk. The document service waits for the
+    /// same confirmation before reporting an edit as saved.
     Saved,
 }
 
-/// Pipelines increments of a key until the server rejects one or disconnects. `done` receives the highest
-/// completed value.
+/// Sends pipelined increments for a key until the server rejects a command or disconnects. `done` receives
+/// the highest acknowledged value.
 fn increment_loop(port: u16, key: &str, level: AckLevel, done: &AtomicU64, stop: &AtomicBool) {
     let mut wire = BlockingConnection::connect(port);
     if matches!(level, AckLevel::Quorum) {
@@ -245,7 +245,7 @@ fn handover_causes_no_errors_or_data_loss() {
 }
 
 #[test]
-fn primary_hands_over_before_shutdown() {
+fn primary_hands_over_to_replica_before_shutdown() {
     let mut cluster = long_timeout_cluster();
     let key = key_at(&cluster, 0);
     let ports = [cluster.node(0).port(), cluster.node(3).port()];

@@ -1,4 +1,4 @@
-//! A killed node is detected, and rejoins after a restart.
+//! Tests that the cluster detects a killed node, and that the node rejoins after a restart.
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
@@ -49,7 +49,7 @@ fn node_rejects_writes_after_being_paused_past_the_timeout() {
 }
 
 #[test]
-fn survivors_keep_serving_when_full_coverage_is_off() {
+fn remaining_nodes_keep_serving_when_full_coverage_is_not_required() {
     let mut cluster =
         Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-require-full-coverage", "no"]);
     cluster.node_mut(2).kill();

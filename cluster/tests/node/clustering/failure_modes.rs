@@ -1,4 +1,5 @@
-//! Primaries with lost files, a full disk or no replicas, a replica that was offline, and forced failovers.
+//! Tests for failure modes: a primary that loses its files, runs out of disk space or has no replicas; a
+//! replica that was offline; and forced failovers.
 
 use std::fs;
 use std::sync::Arc;
@@ -33,8 +34,8 @@ fn cluster() -> Cluster {
     cluster
 }
 
-/// A cluster with a longer node timeout. By default, a replica that keeps a client waiting leaves the in-sync
-/// set after half a second and cannot take over.
+/// Starts a cluster with a longer node timeout. With the default timeout, a replica that delays a client for
+/// half a second is removed from the in-sync set and cannot take over.
 pub(crate) fn long_timeout_cluster() -> Cluster {
     let options = ["--appendonly", "yes", "--cluster-node-timeout", "3000"];
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
@@ -91,7 +92,7 @@ fn primary_with_wiped_directory_is_replaced_and_resynced() {
 
 #[test]
 fn full_disk_triggers_failover_without_data_loss() {
-    /// Maximum file size in bytes once the disk is full.
+    /// The file size limit used to simulate a full disk, in bytes.
     const FULL_BYTES: u64 = 64 * 1024;
     let mut cluster = cluster();
     let tag = tag(&cluster);

@@ -57,7 +57,7 @@ fn no_messages_are_sent_to_nodes_without_subscribers() {
 }
 
 #[test]
-fn pattern_subscription_covers_all_channels_while_active() {
+fn node_with_a_pattern_subscription_receives_messages_on_all_channels() {
     let cluster = three_nodes();
     let mut publisher = cluster.node(0).wire();
     let mut listener = cluster.node(2).wire();

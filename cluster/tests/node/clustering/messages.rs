@@ -1,4 +1,4 @@
-//! Published messages, on one node and across nodes.
+//! Tests for Pub/Sub message delivery on a single node and across nodes.
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;
@@ -93,7 +93,7 @@ fn sharded_channels_are_served_by_the_slot_owner() {
 }
 
 #[test]
-fn subscribers_are_notified_when_slot_moves_away() {
+fn subscribers_are_notified_when_slot_moves_to_another_node() {
     let cluster = three_nodes();
     let owner = cluster.owner_of("doc:{notes}");
     let mut listener = cluster.node(owner).wire();
@@ -121,7 +121,7 @@ fn resp2_subscriber_is_restricted_until_it_unsubscribes() {
 }
 
 #[test]
-fn pubsub_reports_local_subscribers() {
+fn pubsub_command_reports_local_subscribers() {
     let cluster = three_nodes();
     let mut listener = cluster.node(0).wire();
     listener.call(&["SUBSCRIBE", "a"]);

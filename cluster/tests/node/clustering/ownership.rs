@@ -1,4 +1,4 @@
-//! Slot ownership, and the redirects that other nodes reply with.
+//! Tests for slot ownership and the redirects returned by nodes that do not own a slot.
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::node::ServerBinary;

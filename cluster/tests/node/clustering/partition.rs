@@ -1,5 +1,5 @@
-//! A real network partition between machines. The minority stops and the majority keeps serving. No write
-//! acknowledged at QUORUM by either side is lost.
+//! Tests a real network partition between machines. The minority side stops serving requests while the
+//! majority side continues. No write that either side acknowledged at QUORUM is lost.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ fn raw(node: &RemoteServer) -> RawClient {
     RawClient::connect_to(node.test_address)
 }
 
-/// Opens a connection with QUORUM.
+/// Opens a connection that uses QUORUM consistency.
 fn quorum_client(node: &RemoteServer) -> RawClient {
     let mut raw = raw(node);
     assert_eq!(raw.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
@@ -43,7 +43,7 @@ fn write(client: &mut RawClient, name: &str, most: usize) -> Vec<String> {
     answered
 }
 
-/// Waits until a replica has become the first shard's primary, and serves requests.
+/// Waits until a replica has become the first shard's primary and is serving requests.
 fn wait_for_promotion(node: &RemoteServer) {
     wait::until("the majority elects", || node.replication("role:") == "master");
     wait::until("the new primary serves", || raw(node).cmd(&format!("EXISTS {}", tag())) == ":0");
@@ -71,7 +71,7 @@ fn last_accepted_write(connection: &mut RawClient, cut: Instant) -> Duration {
 }
 
 #[test]
-fn isolated_primary_stops_and_majority_keeps_serving() {
+fn isolated_primary_stops_serving_while_majority_stays_available() {
     isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let [old, new] = [&spread.nodes[0], &spread.nodes[3]];
@@ -111,7 +111,7 @@ fn isolated_primary_stops_and_majority_keeps_serving() {
 }
 
 #[test]
-fn primary_that_cannot_send_is_replaced() {
+fn primary_is_replaced_when_its_outgoing_traffic_is_blocked() {
     isolated(|| {
         let spread = MultiHostCluster::new(NODE_TIMEOUT_MS);
         let [old, new] = [&spread.nodes[0], &spread.nodes[3]];

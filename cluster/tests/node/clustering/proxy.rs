@@ -14,7 +14,7 @@ pub(crate) fn raw(node: &TestNode) -> RawClient {
     RawClient::connect(node.port(), false)
 }
 
-/// A hash tag in this primary's shard.
+/// Returns a hash tag that maps to the given primary's shard.
 pub(crate) fn tag_at(cluster: &Cluster, owner: usize) -> String {
     (0..).map(|number| format!("t{number}")).find(|tag| cluster.owner_of(tag) == owner).unwrap()
 }
@@ -26,7 +26,7 @@ pub(crate) fn info(node: &TestNode, name: &str) -> String {
     value.unwrap_or_default()
 }
 
-/// Three primaries, each with a replica in sync.
+/// Starts three primaries, each with an in-sync replica.
 pub(crate) fn with_replicas() -> Cluster {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &OPTIONS);
     for primary in 0..3 {
@@ -185,7 +185,7 @@ fn forwarded_requests_are_not_forwarded_again() {
 }
 
 #[test]
-fn rejected_request_blocks_its_slot_until_acknowledged() {
+fn requests_to_a_slot_fail_after_a_rejection_until_proxy_resumes() {
     let cluster = primaries();
     let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
     let slot = raw(cluster.node(0)).call(&["CLUSTER", "KEYSLOT", &here]).text;
@@ -276,7 +276,7 @@ fn forwarded_transaction_cannot_change_remote_connection_state() {
 }
 
 #[test]
-fn paused_owner_blocks_writes_but_not_reads() {
+fn pausing_the_slot_owner_blocks_writes_but_not_reads() {
     let cluster = primaries();
     let tag = tag_at(&cluster, 1);
     let (mut writer, mut reader) = (raw(cluster.node(0)), raw(cluster.node(0)));
@@ -294,7 +294,7 @@ fn paused_owner_blocks_writes_but_not_reads() {
 }
 
 #[test]
-fn wait_and_waitaof_query_owners_of_written_keys() {
+fn wait_and_waitaof_are_forwarded_to_nodes_that_own_the_written_keys() {
     let cluster = with_replicas();
     let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
     for index in [0, 3, 5] {
@@ -437,7 +437,7 @@ fn merges_large_replies_and_pipelines_correctly() {
 }
 
 #[test]
-fn frozen_owner_stalls_only_its_own_requests() {
+fn frozen_node_delays_only_requests_forwarded_to_it() {
     let cluster = primaries();
     let tags = [0, 1, 2].map(|owner| tag_at(&cluster, owner));
     let (mut stuck, mut other) = (raw(cluster.node(0)), raw(cluster.node(0)));
@@ -463,7 +463,7 @@ fn frozen_owner_stalls_only_its_own_requests() {
 }
 
 #[test]
-fn keyspace_commands_are_rejected_unless_cluster_wide() {
+fn keyspace_commands_are_rejected_if_they_would_skip_other_nodes() {
     let lines = ["DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FLUSHALL ASYNC"];
     let cluster = primaries();
     let mut client = raw(cluster.node(0));

@@ -1,4 +1,4 @@
-//! `cluster-proxy yes` with long pipelines, while slots move and owners fail.
+//! Tests `cluster-proxy yes` with long pipelines during slot migrations and node failures.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -15,7 +15,8 @@ use crate::clustering::proxy::{OPTIONS, raw, tag_at, with_replicas};
 use crate::support::load::StopGuard;
 use crate::support::raw::RawClient;
 
-/// A model of an integer store that yields the expected replies, formatted like frames.
+/// A reference model of a store with integer values. It produces the expected replies in the same format as
+/// frames.
 #[derive(Default)]
 struct Model(BTreeMap<String, i64>);
 
@@ -49,7 +50,7 @@ impl Model {
     }
 }
 
-/// A random command on keys with these tags.
+/// Generates a random command for keys with the given hash tags.
 fn command(rng: &mut Rng, tags: &[String]) -> Vec<String> {
     let key = |rng: &mut Rng| {
         let tag = &tags[rng.below(tags.len() as u64) as usize];
@@ -235,7 +236,7 @@ fn owner(cluster: &Cluster, asked: usize, slot: Slot) -> u16 {
 }
 
 #[test]
-fn blocked_client_and_watched_key_follow_their_slot() {
+fn blocking_commands_and_watches_work_across_slot_migration() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tag = tag_at(&cluster, 1);
     let slot = Slot::for_key(tag.as_bytes());

@@ -1,4 +1,4 @@
-//! Replicas in a cluster: their ids, replies and data.
+//! Tests the IDs, replies and data of replicas in a cluster.
 
 use std::process::Command;
 
@@ -190,7 +190,7 @@ fn redis_cli_creates_replicated_cluster_with_default_settings() {
 }
 
 #[test]
-fn reports_that_replication_requires_the_log() {
+fn replication_without_the_log_returns_an_error() {
     let folder = TestDir::new("no-log");
     let nodes: Vec<TestNode> = ["no", "yes"]
         .map(|log| {

@@ -1,4 +1,5 @@
-//! CLUSTER replies have the same shape as redis-server's, so clients that parse one can parse the other.
+//! Tests that CLUSTER replies have the same structure as in redis-server, so that Redis clients can parse
+//! them.
 
 use std::collections::BTreeSet;
 

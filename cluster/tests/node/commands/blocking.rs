@@ -1,4 +1,4 @@
-//! Clients blocked on keys: the order in which they are served, and their replies.
+//! Tests the order in which clients blocked on keys are served, and the replies that they receive.
 
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
@@ -64,7 +64,7 @@ fn xread_blocks_until_new_entries_arrive() {
 }
 
 #[test]
-fn new_member_wakes_bzpopmin() {
+fn adding_a_member_unblocks_bzpopmin() {
     let server = TestServer::start(&[]);
     let mut waiting = blocked_client(&server, &["BZPOPMIN", "z", "0"]);
     let mut writer = server.connect();

@@ -191,7 +191,7 @@ fn databases_replicate_and_survive_restart() {
 }
 
 #[test]
-fn cluster_has_configured_number_of_databases() {
+fn cluster_mode_supports_the_configured_number_of_databases() {
     let server = TestServer::start(&["--cluster-enabled", "yes", "--databases", "4"]);
     check(&mut server.connect(), "SELECT 0 → +OK\nSELECT 1 → -ERR DB index is out of range");
     check(&mut TestServer::start(&["--databases", "2"]).connect(), "SELECT 1 → +OK\nSELECT 2 → -ERR");

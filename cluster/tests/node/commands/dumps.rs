@@ -5,7 +5,8 @@ use rustidocs_runtime::testing::test_dir::TestDir;
 
 use crate::support::raw::{RawClient, RawFrame};
 
-/// Commands that create a key of every type, small and large, each with a command that reads it.
+/// Returns commands that create small and large values of every type, each paired with a command that reads
+/// the value back.
 fn samples() -> Vec<(Vec<String>, &'static str)> {
     let many = |command: &str, item: &dyn Fn(usize) -> String| {
         (0..300).map(|number| format!("{command} key {}", item(number))).collect::<Vec<_>>()

@@ -122,7 +122,7 @@ fn replies_match_golden_file() {
     check(&mut server.connect(), "");
 }
 
-/// Debian's redis-server lacks these commands.
+/// Debian's redis-server does not support these commands.
 #[test]
 fn compat_golden_file_is_up_to_date() {
     let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");

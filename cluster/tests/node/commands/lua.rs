@@ -21,7 +21,8 @@ redis.register_function('add', function(keys, args) return redis.call('incrby', 
 redis.register_function{function_name='read', flags={'no-writes'},
   callback=function(keys) return redis.call('get', keys[1]) end}";
 
-/// Runs a script, and returns its reply. `words` are the number of keys, the keys and the arguments.
+/// Runs a script and returns its reply. `words` contains the key count, followed by the keys and the
+/// arguments.
 fn eval(client: &mut RawClient, script: &str, words: &str) -> String {
     format!("{:?}", client.call(&["EVAL", script].into_iter().chain(words.split(' ')).collect::<Vec<_>>()))
 }
@@ -126,7 +127,7 @@ fn replies_match_redis() {
 }
 
 #[test]
-fn cjson_settings_do_not_outlive_script() {
+fn cjson_settings_are_reset_between_scripts() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for _ in 0..2 {

@@ -21,7 +21,7 @@ const END: &str = "__keyend__";
 /// Commands that pick random keys or members, which makes the data diverge.
 const RANDOM: &[&str] = &["spop", "randomkey"];
 
-/// A server, with a client that receives all its notifications.
+/// A server and a client that is subscribed to all of its notifications.
 struct ObservedServer {
     client: RawClient,
     listener: RawClient,

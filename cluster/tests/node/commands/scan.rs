@@ -1,4 +1,4 @@
-//! The SCAN guarantee: every key that exists from the first call to the last is returned.
+//! Tests the SCAN guarantee that every key that exists for the entire iteration is returned.
 
 use rustidocs_runtime::rng::{Rng, random_u64};
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ fn scan_all(client: &mut RawClient, more: &[&str], mut between: impl FnMut()) ->
 }
 
 #[test]
-fn returns_every_stable_key_despite_churn() {
+fn scan_returns_every_existing_key_despite_inserts_and_deletes() {
     let server = TestServer::start(&[]);
     let (mut client, mut other) = (server.connect(), server.connect());
     let seed = random_u64();
@@ -59,7 +59,7 @@ fn returns_every_stable_key_despite_churn() {
 }
 
 #[test]
-fn options_filter_results() {
+fn scan_options_filter_the_results() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     for number in 0..500 {

@@ -1,5 +1,5 @@
-//! SORT beyond the random commands in [`crate::conformance::templates`]: databases, replicas, clusters and
-//! limits.
+//! SORT tests for cases that the random commands in [`crate::conformance::templates`] do not cover:
+//! databases, replicas, clusters and limits.
 
 use rustidocs_runtime::testing::wait;
 
@@ -60,7 +60,7 @@ fn stored_result_is_replicated_and_persisted() {
 }
 
 #[test]
-fn cluster_patterns_must_stay_in_slot() {
+fn sort_patterns_are_limited_to_one_slot_in_cluster_mode() {
     let server = TestServer::start(&["--cluster-enabled", "yes"]);
     let mut client = server.connect();
     client.cmd("CLUSTER ADDSLOTSRANGE 0 16383");
@@ -80,7 +80,7 @@ fn cluster_patterns_must_stay_in_slot() {
 }
 
 #[test]
-fn unbounded_result_is_rejected() {
+fn oversized_sort_result_is_rejected() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     client.call(&["RPUSH", "l", &"x".repeat(1 << 20)]);
@@ -90,7 +90,7 @@ fn unbounded_result_is_rejected() {
 }
 
 #[test]
-fn stored_result_events_match_redis() {
+fn sort_store_emits_the_same_events_as_redis() {
     assert_matches_redis(
         &["--notify-keyspace-events", "EA"],
         "a RPUSH l 2 1

@@ -67,7 +67,7 @@ fn rejected_command_aborts_exec() {
 }
 
 #[test]
-fn modified_watched_key_aborts_exec() {
+fn exec_aborts_if_a_watched_key_is_modified() {
     let changes = [
         "b SET k 2",
         "a SET k 2",
@@ -177,7 +177,7 @@ fn unwatch_discard_and_exec_clear_watches() {
 }
 
 #[test]
-fn watched_key_expiry_aborts_exec_even_without_access() {
+fn exec_aborts_if_a_watched_key_expires_without_being_accessed() {
     // The key must still exist at WATCH, even on a busy machine.
     assert_matches_redis(
         &[],

@@ -10,10 +10,10 @@ use crate::support::server::TestServer;
 /// Free-text fields, whose wording differs from Redis.
 const TEXTS: &[&str] = &["summary", "complexity", "history", "replaced_by", "notes"];
 
-/// Commands with options that Redis 7.0 lacks.
+/// Commands with options that Redis 7.0 does not support.
 const NEWER: &[&str] = &["bitcount", "geosearch", "geosearchstore", "hscan", "zrank", "zrevrank", "zscan"];
 
-/// The arity of each command without subcommands, by name.
+/// Returns the arity of each command that has no subcommands, keyed by name.
 fn arities(client: &mut RawClient) -> BTreeMap<String, i64> {
     let rows = client.call(&["COMMAND"]).items.into_iter();
     let plain = rows.filter(|row| row.items[9].items.is_empty());
@@ -39,8 +39,8 @@ fn normalize(frame: &RawFrame) -> String {
     format!("{}{}{items:?}", frame.kind, text(frame))
 }
 
-/// The COMMAND and COMMAND DOCS replies for each command and subcommand, by name. Subcommands appear only as
-/// their own entries.
+/// Returns the COMMAND and COMMAND DOCS replies for each command and subcommand, keyed by name. Subcommands
+/// are listed separately instead of under their parent command.
 fn command_metadata(client: &mut RawClient) -> BTreeMap<String, (String, String)> {
     let names: Vec<_> = client.call(&["COMMAND", "LIST"]).items.iter().map(text).collect();
     let mut told = BTreeMap::new();
@@ -73,7 +73,7 @@ fn command_metadata_matches_redis() {
 }
 
 #[test]
-fn container_commands_list_exactly_their_subcommands() {
+fn container_commands_list_the_correct_subcommands() {
     let server = TestServer::start(&["--cluster-enabled", "yes"]);
     let mut client = server.connect();
     let mut members: BTreeMap<String, Vec<String>> = BTreeMap::new();

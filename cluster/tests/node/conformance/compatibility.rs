@@ -47,7 +47,7 @@ fn info_fields(port: u16) -> BTreeSet<String> {
     fields.map(|(field, _)| field.to_owned()).collect()
 }
 
-/// A table with one row for each reason.
+/// Renders a table of features grouped by reason, with one row per reason.
 fn by_reason<'n>(heads: [&str; 2], names: impl Iterator<Item = (String, &'n str)>) -> String {
     let mut rows: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     names.for_each(|(name, reason)| rows.entry(reason).or_default().push(format!("`{name}`")));

@@ -1,8 +1,8 @@
-//! Differential test: random commands must have the same replies on our node and on redis-server 7.0, and
-//! leave the same values.
+//! Differential test: random commands must produce the same replies and the same stored values on our node as
+//! on redis-server 7.0.
 //!
-//! The seed is printed; set `DIFFERENTIAL_SEED` to replay it. `DIFFERENTIAL_COMMANDS` sets the number of
-//! commands. `DIFFERENTIAL_KEY` prints the commands on one key.
+//! The test prints its seed; set `DIFFERENTIAL_SEED` to replay a run. `DIFFERENTIAL_COMMANDS` sets the number
+//! of commands. Set `DIFFERENTIAL_KEY` to print the commands that access a given key.
 
 use crate::conformance::templates::{Generator, collections, geo, sorting, strings};
 use crate::support::raw::{RawClient, RawFrame};
@@ -19,17 +19,17 @@ const COMMANDS: usize = 12_000;
 /// Number of commands between full comparisons.
 const COMPARE_EVERY: usize = 500;
 
-/// Unordered replies.
+/// Commands whose replies are unordered.
 const UNORDERED: &[&str] = &["smembers", "sinter", "sunion", "sdiff", "hkeys", "hvals", "keys"];
 
-/// Replies made of unordered pairs.
+/// Commands that return pairs in no particular order.
 const UNORDERED_PAIRS: &[&str] = &["hgetall"];
 
-/// Random replies. Only their shape is compared.
+/// Commands with random replies. Only the structure of these replies is compared.
 const RANDOM: &[&str] = &["srandmember", "hrandfield", "zrandmember"];
 
-/// Commands that return times, with the maximum difference allowed between the servers. The machine may be
-/// busy between the two calls.
+/// Commands that return times, with the maximum difference allowed between the servers. The tolerance allows
+/// for delays between the two calls on a busy machine.
 const TIMES: &[(&str, i64)] = &[("ttl", 9), ("pttl", 9_000), ("expiretime", 9), ("pexpiretime", 9_000)];
 
 /// A family of commands, and the keys that they use.
@@ -220,7 +220,7 @@ fn equivalent(a: &RawFrame, b: &RawFrame) -> bool {
         && a.items.iter().zip(&b.items).all(|(a, b)| equivalent(a, b))
 }
 
-/// Returns true if both are times or durations, and differ by at most `slack`.
+/// Returns true if both replies are times or durations that differ by at most `slack`.
 fn within_slack(a: &RawFrame, b: &RawFrame, slack: i64) -> bool {
     let number = |frame: &RawFrame| std::str::from_utf8(&frame.text).ok()?.parse::<i64>().ok();
     let Some((first, second)) = number(a).zip(number(b)) else { return false };
@@ -238,7 +238,7 @@ fn env_number(name: &str) -> Option<u64> {
 }
 
 #[test]
-fn diff_result_encoding_depends_on_its_members() {
+fn zdiffstore_result_encoding_matches_redis() {
     let folder = TestDir::new("differential");
     let (_ours, _redis, mut pair) = pair(&folder, false);
     let long = "m".repeat(65);

@@ -38,7 +38,7 @@ const KEYS: &[(&str, usize, &str)] = &[
     ("{tag}none", 4, ""),
 ];
 
-/// A server, with the DUMP of each key.
+/// A server and the DUMP payload for each key.
 struct Fixture {
     _node: TestNode,
     client: RawClient,

@@ -22,7 +22,7 @@ impl Fixture {
         Fixture { server, bystander, asked: 0 }
     }
 
-    /// Sends bytes on a new connection and returns all replies until it closes.
+    /// Sends bytes on a new connection and returns all replies received before the connection closes.
     fn replies_to(&mut self, bytes: &[u8]) -> Vec<String> {
         let mut client = self.server.connect();
         client.send_bytes(bytes);
@@ -42,7 +42,7 @@ impl Fixture {
 }
 
 #[test]
-fn browser_cannot_run_commands_through_request_body() {
+fn http_request_to_resp_port_cannot_run_commands() {
     let mut node = Fixture::start(&[]);
     for request in
         ["POST / HTTP/1.1\r\nContent-Length: 9\r\n\r\nSET k v\r\n", "Host: localhost\r\nSET k v\r\n"]
@@ -78,7 +78,7 @@ fn slow_reader_neither_exhausts_memory_nor_starves_others() {
 }
 
 #[test]
-fn invalid_resp_gets_redis_error_and_closes_connection() {
+fn invalid_resp_returns_same_error_as_redis_and_closes_connection() {
     let mut node = Fixture::start(&[]);
     for (bytes, said) in [
         (&b"*x\r\n"[..], "invalid multibulk length"),
@@ -107,7 +107,7 @@ fn invalid_resp_gets_redis_error_and_closes_connection() {
 }
 
 #[test]
-fn requests_before_protocol_error_get_replies() {
+fn requests_sent_before_a_protocol_error_still_receive_replies() {
     let mut node = Fixture::start(&[]);
     let answers = node
         .replies_to(b"PING\r\n*1\r\n$4\r\nPING\r\n\r\n*0\r\nSET k \"a b\"\r\nGET k\r\n*1\r\n+\r\nGET k\r\n");
@@ -164,7 +164,7 @@ fn configured_limits_are_enforced() {
 }
 
 #[test]
-fn overflowing_float_is_invalid_as_score_but_valid_as_bound() {
+fn overflowing_float_is_rejected_as_score_but_accepted_as_range_bound() {
     assert_matches_redis(
         &[],
         "a ZADD z 1e400 m

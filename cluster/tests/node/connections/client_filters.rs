@@ -6,7 +6,8 @@ use crate::replication::{primary, replica_of};
 use crate::support::raw::RawClient;
 use crate::support::redis_data::is_valkey;
 
-/// Filters, with the names of the matching clients or the error prefix. Sent by the client `me`.
+/// Filters, each with the names of the matching clients or the expected error prefix. The requests are sent
+/// by the client named `me`.
 const FILTERS: &str = "
 NAME ana                        | ana
 NOT-NAME ana                    | bo me

@@ -1,4 +1,4 @@
-//! CLIENT and related commands: the list of clients, and the effects of one client on another.
+//! Tests for CLIENT and related commands, including the client list and commands that affect other clients.
 
 use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{TestDir, TestNode, wait};
@@ -17,7 +17,7 @@ fn field(client: &mut RawClient, name: &str, field: &str) -> Option<String> {
 }
 
 #[test]
-fn names_ids_and_errors_match_redis() {
+fn client_names_ids_and_errors_match_redis() {
     assert_matches_redis(
         &[],
         "a CLIENT GETNAME
@@ -63,7 +63,7 @@ fn names_ids_and_errors_match_redis() {
 }
 
 #[test]
-fn client_reply_suppresses_replies() {
+fn client_reply_command_can_suppress_replies() {
     assert_matches_redis(
         &[],
         "a + CLIENT REPLY OFF
@@ -88,7 +88,7 @@ fn client_reply_suppresses_replies() {
 }
 
 #[test]
-fn reply_on_off_and_skip_work_in_any_order() {
+fn client_reply_modes_work_in_any_order() {
     let steps: &[&[&str]] = &[
         &["CLIENT REPLY ON"],
         &["CLIENT REPLY OFF"],
@@ -144,7 +144,7 @@ fn exec_replies_to_every_command_including_client_reply() {
 }
 
 #[test]
-fn list_reports_client_state() {
+fn client_list_reports_connection_state() {
     let server = TestServer::start(&[]);
     let (mut one, mut other) = (server.connect(), server.connect());
     one.cmd("CLIENT SETNAME one");
@@ -177,7 +177,7 @@ fn list_reports_client_state() {
 }
 
 #[test]
-fn kill_disconnects_only_target_client() {
+fn client_kill_disconnects_only_the_target_client() {
     let server = TestServer::start(&[]);
     let mut killer = server.connect();
     let mut client = server.connect();
@@ -206,7 +206,7 @@ fn kill_disconnects_only_target_client() {
 }
 
 #[test]
-fn pause_blocks_writes_or_all_commands_until_it_ends() {
+fn client_pause_temporarily_blocks_writes_or_all_commands() {
     let server = TestServer::start(&[]);
     let (mut operator, mut client) = (server.connect(), server.connect());
     operator.cmd("SET k 1");
@@ -239,7 +239,7 @@ fn pause_blocks_writes_or_all_commands_until_it_ends() {
 }
 
 #[test]
-fn blocked_client_is_unblocked_with_timeout_or_error() {
+fn client_unblock_causes_a_timeout_or_error_reply() {
     let server = TestServer::start(&[]);
     let mut operator = server.connect();
     for (how, said) in [

@@ -15,7 +15,7 @@ const TAG_OF_A: &str = "\"e6c632b61e964e1f\"";
 /// The address of an HTTP port.
 pub(crate) struct Http(String);
 
-/// A response. The status is 0 if there was none.
+/// An HTTP response. The status is 0 if no response was received.
 #[derive(Debug)]
 pub(crate) struct HttpResponse {
     pub(crate) status: u16,
@@ -125,7 +125,7 @@ fn rejected_request_has_no_effect() {
 }
 
 #[test]
-fn preconditions_check_etag() {
+fn conditional_requests_check_the_etag() {
     let (server, http) = Http::start(&[]);
     let mut client = server.connect();
     let other = "\"0000000000000000\"";
@@ -170,7 +170,7 @@ fn metrics_token_only_grants_access_to_metrics() {
 }
 
 #[test]
-fn web_pages_cannot_use_a_node_without_a_password() {
+fn cross_site_requests_are_rejected_if_node_has_no_password() {
     let (server, http) = Http::start(&[]);
     for header in ["Origin: https://page.example", "Sec-Fetch-Site: cross-site", "Host: page.example:80"] {
         http.expect(403, "POST /set?key=k&value=v", &["-H", header]);
@@ -226,7 +226,7 @@ fn new_node_serves_all_keys_at_requested_consistency() {
 }
 
 #[test]
-fn write_to_crashed_owner_is_not_acknowledged() {
+fn write_is_not_acknowledged_if_slot_owner_has_crashed() {
     let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--appendonly", "yes"]);
     let key = tag_at(&cluster, 1);
     let http = Http::add_to(cluster.node_mut(0));
@@ -243,7 +243,7 @@ fn write_to_crashed_owner_is_not_acknowledged() {
 }
 
 #[test]
-fn profiles_require_password_and_profiling_build() {
+fn profiling_requires_a_password_and_a_profiling_build() {
     let (server, http) = Http::start(&["--requirepass", "secret", "--metrics-token", "token"]);
     let (request, password) = ("GET /debug/pprof/profile?seconds=1", ["--oauth2-bearer", "secret"]);
     http.expect(401, request, &["--oauth2-bearer", "token"]);

@@ -1,4 +1,4 @@
-//! TLS client connections: who can connect, and certificate rotation at runtime.
+//! Tests for TLS client connections: access control and certificate rotation at runtime.
 
 use std::fs;
 use std::process::{Command, Output};
@@ -191,7 +191,7 @@ impl TlsNode {
 }
 
 #[test]
-fn migrate_honors_tls_cluster_in_standalone_mode() {
+fn migrate_honors_tls_cluster_setting_in_standalone_mode() {
     let encrypted = TlsNode::start(&[]);
     let source = encrypted.start_other(&["--tls-cluster", "yes"]);
     let mut wire = source.wire();

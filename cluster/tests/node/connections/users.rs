@@ -16,7 +16,8 @@ use crate::support::server::TestServer;
 #[path = "../../../fuzz/acl_body.rs"]
 mod fuzz;
 
-/// Sends each line and checks that the reply contains the text after ` → `, or is `+OK` by default.
+/// Sends each line and checks that the reply contains the text after ` → `. If a line has no arrow, the reply
+/// must be `+OK`.
 #[track_caller]
 pub(crate) fn expect(client: &mut RawClient, script: &str) {
     for line in script.lines() {
@@ -156,7 +157,7 @@ fn user_with_arbitrary_rules_round_trips() {
 }
 
 #[test]
-fn patterns_and_databases_cannot_bypass_rules() {
+fn acl_rules_cannot_be_bypassed_with_patterns_or_other_databases() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     expect(
@@ -188,7 +189,7 @@ fn patterns_and_databases_cannot_bypass_rules() {
 }
 
 #[test]
-fn only_revocation_disconnects_monitors_and_blocked_clients() {
+fn monitors_and_blocked_clients_disconnect_only_if_access_is_revoked() {
     let server = TestServer::start(&[]);
     let [mut admin, mut keeps, mut loses, mut monitor] = [(); 4].map(|()| server.connect());
     expect(&mut admin, "ACL SETUSER ana on nopass +@all ~a ~b");
@@ -224,7 +225,7 @@ fn read_only_user_cannot_modify_keys() {
 }
 
 #[test]
-fn log_groups_identical_denials_and_is_capped() {
+fn acl_log_groups_identical_denials_and_has_a_size_limit() {
     let server = TestServer::start(&["--acllog-max-len", "2", "--acl-pubsub-default", "allchannels"]);
     expect(
         &mut server.connect(),
@@ -244,7 +245,7 @@ fn log_groups_identical_denials_and_is_capped() {
 }
 
 #[test]
-fn users_load_from_file_and_invalid_file_has_no_effect() {
+fn valid_acl_file_is_loaded_and_invalid_file_has_no_effect() {
     let folder = TestDir::new("users");
     let file = folder.path().join("users.acl");
     fs::write(&file, "# The team\nuser ana on >one ~a* +@all (+get ~b)\nuser ben on nopass\n").unwrap();
@@ -347,7 +348,7 @@ fn forwarding_does_not_escalate_permissions() {
 }
 
 #[test]
-fn nodes_use_their_own_user_when_default_user_is_off() {
+fn nodes_authenticate_as_dedicated_user_when_default_user_is_disabled() {
     let login = ["--masteruser", "node", "--masterauth", "secret"];
     let user = ["--user", "node", "on", ">secret", "~*", "&*", "+@all"];
     let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &[&OPTIONS[..], &login, &user].concat());

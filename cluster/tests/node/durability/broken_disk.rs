@@ -19,7 +19,8 @@ fn start(fsync: &str) -> TestServer {
     TestServer::start(&["--appendonly", "yes", "--appendfsync", fsync])
 }
 
-/// Starts a node whose log for `{t}` is this device. Another range already has saved data.
+/// Starts a node whose log file for `{t}` is replaced with the given device. Another range already contains
+/// saved data.
 fn start_on_device(device: &str, fsync: &str) -> TestServer {
     let mut server = start(fsync);
     let mut client = server.connect();
@@ -74,7 +75,7 @@ fn disk_errors_are_reported_to_the_client() {
 }
 
 #[test]
-fn appendfsync_always_never_acks_unsynced_write() {
+fn unsynced_write_is_not_acknowledged_with_appendfsync_always() {
     let server = start_on_device("/dev/null", "always");
     let mut client = server.connect();
     client.send_line("SET {t} lost");
@@ -141,7 +142,7 @@ fn manifest_write_failure_stops_writes_without_data_loss() {
 }
 
 #[test]
-fn unwritable_directory_is_named_in_startup_error() {
+fn startup_error_identifies_the_unwritable_directory() {
     let folder = TestDir::new("no-files");
     let file = folder.path().join("file");
     fs::write(&file, b"").unwrap();

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use crate::support::raw::RawClient;
 
-/// Maximum file size in bytes once the disk is full.
+/// The file size limit used to simulate a full disk, in bytes.
 const FULL_BYTES: u64 = 256 * 1024;
 
 const SAVED: &str = "*[:1, :0]";
@@ -88,7 +88,7 @@ fn full_disk_makes_the_node_read_only() {
 }
 
 #[test]
-fn appendfsync_always_acks_only_writes_on_disk() {
+fn only_persisted_writes_are_acknowledged_with_appendfsync_always() {
     let folder = TestDir::new("full");
     let port = ports::free_port();
     let mut process = start(folder.path(), port, "always");

@@ -1,4 +1,4 @@
-//! Multi-slot writes in standalone mode: only the change is logged, and they are atomic on disk and on
+//! Tests that multi-slot writes in standalone mode log only the changed data and are atomic on disk and on
 //! replicas.
 
 use std::fs::{self, OpenOptions};
@@ -57,7 +57,7 @@ fn sum(client: &mut RawClient) -> Option<i64> {
 }
 
 #[test]
-fn write_logs_only_the_delta() {
+fn only_the_changed_data_is_logged() {
     let server = primary();
     let mut client = server.connect();
     let members: Vec<String> = (0..20_000).map(|number| number.to_string()).collect();
@@ -153,7 +153,7 @@ fn with_transfers(primary: &TestServer, meanwhile: impl FnOnce()) {
     });
 }
 
-/// Repeatedly checks the sum on a replica until it reaches the primary's current state.
+/// Repeatedly checks the sum on a replica until the replica has caught up with the primary.
 fn read_until_caught_up(primary: &TestServer, replica: &TestServer) {
     let (goal, mut reader) = (primary.number("replication", "master_repl_offset"), replica.connect());
     wait::until("the replica has caught up", || {
@@ -164,7 +164,7 @@ fn read_until_caught_up(primary: &TestServer, replica: &TestServer) {
 }
 
 #[test]
-fn replica_readers_never_see_partial_transaction() {
+fn reads_on_a_replica_never_see_a_partial_transaction() {
     let primary = primary();
     let mut replica = replica_of(&primary);
     with_transfers(&primary, || {
@@ -206,7 +206,7 @@ fn interrupted_full_sync_blocks_reads_until_replica_catches_up() {
 }
 
 #[test]
-fn loads_multi_slot_writes_logged_key_by_key() {
+fn recovers_multi_slot_writes_logged_as_single_key_commands() {
     let mut server = primary();
     server.node.terminate();
     let config = persistence::Config::new(server.node.dir().join("appendonlydir"));

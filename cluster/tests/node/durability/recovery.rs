@@ -1,4 +1,4 @@
-//! Recovery: data after a kill, and errors for corrupt files.
+//! Tests data recovery after a node is killed, and the errors reported for corrupt files.
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::{Process, binary, wait};
@@ -15,7 +15,7 @@ use crate::support::load::StopGuard;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// Number of random commands per family before a kill.
+/// Number of random commands to run from each command family before killing the node.
 const COMMANDS: usize = 6_000;
 
 pub(crate) const SAVED: &str = "*[:1, :0]";
@@ -228,8 +228,8 @@ fn startup_error_with(server: &TestServer, options: &[&str]) -> String {
     process.log()
 }
 
-/// A node that was killed after writing records one by one to the log for `{t}`. Its journal could repair
-/// that log.
+/// Returns a node that was killed after writing records one at a time to the log for `{t}`. The log can still
+/// be repaired from the node's journal.
 fn with_records() -> (TestServer, PathBuf) {
     // Nothing is synced until a client waits for durability, and even then only the journal is synced.
     let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "no"]);
@@ -342,7 +342,7 @@ fn incomplete_last_record_is_truncated_and_reported() {
 }
 
 #[test]
-fn foreign_log_file_is_rejected_and_left_untouched() {
+fn unrecognized_log_file_is_rejected_and_left_untouched() {
     let (mut server, log) = with_records();
     remove_journal(&server);
     let whole = fs::read(&log).unwrap();
@@ -365,7 +365,7 @@ fn foreign_log_file_is_rejected_and_left_untouched() {
 }
 
 #[test]
-fn errors_name_missing_file_and_corrupt_manifest() {
+fn errors_identify_missing_file_and_corrupt_manifest() {
     let (mut server, log) = with_records();
     let whole = fs::read(&log).unwrap();
     remove_journal(&server);
@@ -381,7 +381,7 @@ fn errors_name_missing_file_and_corrupt_manifest() {
 }
 
 #[test]
-fn two_processes_cannot_share_directory() {
+fn two_processes_cannot_share_a_data_directory() {
     let server = start();
     server.connect().cmd("SET k v");
     assert!(startup_error(&server).contains("in use by another process"));

@@ -1,5 +1,5 @@
-//! Replacing Redis with a node, which either imports the Redis files or reports why it cannot. The node can
-//! also export its data back to Redis.
+//! Tests replacing Redis with a node, which must either import the Redis files or report why the import
+//! failed. Also tests exporting the data back to Redis.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

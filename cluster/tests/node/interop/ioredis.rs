@@ -1,4 +1,4 @@
-//! Unmodified ioredis from npm, in cluster mode.
+//! Tests with the unmodified ioredis client from npm in cluster mode.
 
 use std::path::Path;
 use std::process::Command;
@@ -26,6 +26,6 @@ fn passes_smoke_test() {
 }
 
 #[test]
-fn scan_returns_all_keys_despite_float_cursors() {
+fn scan_returns_all_keys_when_cursors_are_parsed_as_floats() {
     assert_eq!(run("scan.mjs"), "found 50000 keys\n");
 }

@@ -10,8 +10,8 @@ use crate::support::redis_data::{
 };
 use crate::support::server::TestServer;
 
-/// Values in encodings that Debian's redis-server does not write. Each row has the version, the bytes, a
-/// request and its reply. That server can read the encodings up to version 9.
+/// Values in encodings that Debian's redis-server does not write, although it can read them up to version 9.
+/// Each row contains the version, the bytes, a request and the expected reply.
 const FORMS: &str = "
  9 | 0a 1d 1d000000170000000500 00026162 04f8 02fe9c 03c0e803 04f0c0bdf0 ff | LRANGE k 0 -1 | *[$ab, $7, $-100, $1000, $-1000000]
  9 | 0e 01 1b 1b000000100000000200 00d000000080 06e00000000001000000 ff | LRANGE k 0 -1 | *[$-2147483648, $4294967296]
@@ -29,7 +29,8 @@ const FORMS: &str = "
 14 | 19 05d8c32cbb030000 1d 1d0000000600 816102 0101 f405d8c32cbb03000009 816302 0301 0001 ff | HPEXPIRETIME k FIELDS 2 a c | *[:4102444800005, :-1]
 ";
 
-/// Rejected values: version, bytes, and part of the error.
+/// Values that must be rejected. Each row contains the version, the bytes and part of the expected error
+/// message.
 const REFUSED: &str = "
 15 | 00 0161 | version or checksum
 14 | 1c 00 | does not support arrays
@@ -160,7 +161,7 @@ fn reads_older_and_newer_encodings() {
 }
 
 #[test]
-fn log_format_is_read_and_never_mistaken_for_rdb() {
+fn restore_accepts_native_payloads_and_distinguishes_them_from_rdb() {
     let own = |body: &[u8]| [body, &shared::slot::crc16(body).to_le_bytes()].concat();
     let mut server = TestServer::start(&["--appendonly", "yes"]);
     let mut client = server.connect();

@@ -1,4 +1,4 @@
-//! Unmodified redis-cli from Debian.
+//! Tests with the unmodified redis-cli from Debian.
 
 use std::process::Command;
 
@@ -16,7 +16,7 @@ fn redis_cli(args: &[&str]) -> String {
 }
 
 #[test]
-fn creates_checks_and_queries_cluster() {
+fn redis_cli_can_create_check_and_query_a_cluster() {
     let folder = TestDir::new("redis-cli");
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
     let nodes: Vec<TestNode> =
@@ -40,7 +40,7 @@ fn creates_checks_and_queries_cluster() {
 }
 
 #[test]
-fn follows_redirects_with_c_flag() {
+fn redis_cli_follows_redirects_in_cluster_mode() {
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     for key in ["foo", "bar", "hello", "doc:{notes}"] {
         for node in cluster.nodes() {
@@ -52,7 +52,7 @@ fn follows_redirects_with_c_flag() {
 }
 
 #[test]
-fn finds_every_key_through_proxy_without_c_flag() {
+fn redis_cli_finds_every_key_through_proxy_without_cluster_mode() {
     let cluster = crate::clustering::proxy::with_replicas();
     for index in [0, 1, 5] {
         let port = cluster.node(index).port().to_string();

@@ -44,9 +44,9 @@ fn is_load(words: &[Vec<u8>]) -> bool {
     !is_cut && !["flush", "bl", "br", "bz", "xread"].iter().any(|start| name.starts_with(start.as_bytes()))
 }
 
-/// With `cargo xtask test --other-servers`, the primary is Valkey and then Redis 8.
+/// With `cargo xtask test --other-servers`, this test uses Valkey and then Redis 8 as the primary.
 #[test]
-fn replicates_and_replaces_primary_under_load() {
+fn node_replicates_from_redis_and_takes_over_under_load() {
     let (folder, seed) = (TestDir::new("following"), random_u64());
     println!("seed {seed}");
     let ((redis, mut theirs), mut server) =
@@ -161,7 +161,7 @@ fn replicated_command_applies_to_locally_expired_key() {
 }
 
 #[test]
-fn unsupported_value_aborts_import_and_names_key() {
+fn import_aborts_on_unsupported_value_and_reports_the_key() {
     let folder = TestDir::new("following");
     let (mut redis, mut theirs) = start_source(&folder, &["--databases", "32"]);
     let server = primary();

@@ -113,7 +113,7 @@ fn slow_log_requests(client: &mut RawClient) -> Vec<String> {
 }
 
 #[test]
-fn zero_slow_log_threshold_logs_every_command() {
+fn slow_log_records_every_command_when_threshold_is_zero() {
     let server = TestServer::start(&["--slowlog-log-slower-than", "0", "--requirepass", "secret"]);
     let mut client = server.connect();
     client.cmd("AUTH secret");

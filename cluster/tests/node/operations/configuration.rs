@@ -1,4 +1,5 @@
-//! Settings: passed at startup, read, changed, and written back to the file.
+//! Tests for passing settings at startup, reading and changing them, and writing them back to the config
+//! file.
 
 use rustidocs_runtime::testing::{TestDir, binary, ports};
 use std::fs;
@@ -8,7 +9,7 @@ use crate::conformance::scripts::assert_matches_redis;
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// Runs a node that exits without starting. Returns its output and exit code.
+/// Runs a node that is expected to exit during startup. Returns its output and exit code.
 fn run_to_exit(options: &[&str]) -> Output {
     let folder = TestDir::new("refused");
     let mut command = Command::new(binary::workspace_binary(binary::NODE));

@@ -24,7 +24,7 @@ fn traffic_counters_include_disconnected_clients() {
 }
 
 #[test]
-fn memory_tracks_peak_and_includes_client_buffers() {
+fn memory_stats_include_peak_usage_and_client_buffers() {
     let server = TestServer::start(&[]);
     let mut client = server.connect();
     let value = "v".repeat(100_000);

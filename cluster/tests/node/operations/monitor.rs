@@ -45,7 +45,7 @@ fn monitor_output_matches_redis() {
 }
 
 #[test]
-fn reset_stops_monitoring() {
+fn reset_command_exits_monitor_mode() {
     let server = TestServer::start(&[]);
     let mut monitor = server.connect();
     monitor.send_bytes(b"MONITOR\r\nPING\r\nRESET\r\nECHO a\r\n");

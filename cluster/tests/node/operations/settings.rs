@@ -113,7 +113,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("unixsocketperm", "tests/node/connections/unix_socket.rs"),
 ];
 
-/// The active settings in Debian 12's redis.conf, minus its directory, port and files.
+/// The active settings in Debian 12's redis.conf, excluding the directory, port and file paths.
 const OF_DEBIAN: &str = r#"
 bind 127.0.0.1 -::1
 protected-mode yes
@@ -235,7 +235,7 @@ fn harmless_unsupported_values_only_warn_at_startup() {
 }
 
 #[test]
-fn tuning_knobs_are_accepted_and_read_back() {
+fn tuning_settings_can_be_set_and_read_back() {
     let knobs: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, SupportLevel::Tuning(_))).collect();
     let option = |row: &&SettingSpec| {
         [vec![format!("--{}", row.0)], non_default_value(row).into_iter().map(str::to_owned).collect()]
@@ -284,7 +284,7 @@ fn unsafe_unsupported_values_are_rejected() {
 }
 
 #[test]
-fn debian_config_starts_persistent_daemon() {
+fn debian_config_starts_a_daemon_with_persistence() {
     let folder = TestDir::new("debian");
     let (file, port, dir) = (folder.path().join("redis.conf"), ports::free_port(), folder.path().display());
     let own = format!("port {port}\ndir {dir}\npidfile {dir}/pid\nlogfile {dir}/log\n");
@@ -324,7 +324,7 @@ fn debian_config_starts_persistent_daemon() {
     assert!(!refused.status.success() && !refused.stderr.is_empty(), "{refused:?}");
 }
 
-/// The stock Redis 8.8 and Valkey 9.1 files also have these settings.
+/// These settings also appear in the default config files of Redis 8.8 and Valkey 9.1.
 #[test]
 fn tolerates_newer_settings_and_unwritable_pid_file() {
     let options = "--pidfile /proc/nosuch/pid --array-slice-size 4096 --array-sparse-kmax 10 --array-sparse-kmin 5 \
@@ -385,7 +385,7 @@ fn settings_control_file_names_and_thread_count() {
 }
 
 #[test]
-fn debug_is_available_only_where_enabled() {
+fn debug_command_is_available_only_when_enabled() {
     for (value, begin) in [("no", "-ERR DEBUG command not allowed"), ("local", "+OK"), ("yes", "+OK")] {
         let server = TestServer::start(&["--enable-debug-command", value]);
         let said = server.connect().cmd("DEBUG SLEEP 0");

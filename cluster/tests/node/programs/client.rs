@@ -12,7 +12,7 @@ const LIFE_SECONDS_MAX: &str = "200";
 /// Clients that do not support the latest redis-py.
 const ON_REDIS_PY_5: [&str; 2] = ["with_arq.py", "with_limits.py"];
 
-/// A running client. Killed along with its workers on drop.
+/// A running client process. The process and its workers are killed on drop.
 pub(super) struct ClientProcess {
     process: Process,
     /// The client's working directory.

@@ -15,7 +15,7 @@ use super::client::ClientProcess;
 /// A stall that is short enough for the replica to stay in the in-sync set, unless the machine is very busy.
 pub(super) const SHORT_STALL: Duration = Duration::from_millis(500);
 
-/// A stall that drops the replica from the in-sync set, so our nodes will not elect it.
+/// A stall that is long enough to remove the replica from the in-sync set, making it ineligible for election.
 pub(super) const LONG_STALL: Duration = Duration::from_secs(2);
 
 const NODE_TIMEOUT_MS: &str = "5000";
@@ -24,7 +24,7 @@ const NODE_TIMEOUT_MS: &str = "5000";
 /// restarted.
 const ELECTION: Duration = Duration::from_secs(15);
 
-/// The nodes that initially hold the queue. Its keys have the hash tag `{b}`.
+/// The nodes that initially store the queue. The queue's keys have the hash tag `{b}`.
 const PRIMARY: usize = 0;
 const REPLICA: usize = 3;
 
@@ -55,7 +55,7 @@ impl fmt::Display for JobCounts {
     }
 }
 
-/// Runs a queue through the failure scenario. Our nodes reply at QUORUM.
+/// Runs the failure scenario with the given queue. Our nodes use QUORUM consistency.
 pub(super) fn run(queue: JobQueue, server: ServerBinary, stall: Duration) -> JobCounts {
     let mut options = vec!["--appendonly", "yes", "--cluster-node-timeout", NODE_TIMEOUT_MS];
     if server == ServerBinary::Ours {

@@ -1,11 +1,12 @@
-//! Unmodified software from the Redis ecosystem, each running a minimal real workload from `tests/programs`.
+//! Tests with unmodified software from the Redis ecosystem. Each program runs a small but realistic workload
+//! from `tests/programs`.
 //!
 //! Three of the tests run by default. `cargo xtask test --programs` installs the remaining programs and runs
 //! all tests. If `RUSTIDOCS_OTHER_SERVER` is set, the same jobs run on that server.
 //!
 //! # Layout
 //!
-//! - [`client`]: starts a client. [`failover`]: a job queue whose primary is killed.
+//! - [`client`]: starts a client. [`failover`]: kills a primary while a job queue is running.
 //! - [`nightly`]: the tests that do not run by default.
 
 mod client;
@@ -54,6 +55,6 @@ fn node_redis_keeps_its_client_side_cache_fresh() {
 }
 
 #[test]
-fn ioredis_stays_on_database_2() {
+fn ioredis_keeps_using_the_selected_database() {
     run_standalone("ioredis.mjs");
 }

@@ -1,5 +1,5 @@
-//! The other 22 clients, and job queues during failover. `.config/nextest.toml` excludes them from the
-//! default run.
+//! Tests for the remaining 22 clients and for job queues during failover. `.config/nextest.toml` excludes
+//! these tests from the default run.
 
 use rustidocs_runtime::testing::node::ServerBinary;
 
@@ -133,8 +133,8 @@ fn bullmq_loses_no_jobs_when_replica_lags_and_primary_is_killed() {
     assert_eq!(counts.lost, 0, "{counts}");
 }
 
-/// Celery pops a job with `BRPOP` and marks it as taken in a second request. If the first reply is lost, no
-/// server has the job.
+/// Celery pops a job with `BRPOP` and marks it as taken in a second request. If the reply to `BRPOP` is lost,
+/// the job no longer exists on any server.
 #[test]
 fn celery_loses_only_the_running_job_when_primary_is_killed() {
     let counts = failover::run(JobQueue::Celery, ServerBinary::Ours, SHORT_STALL);

@@ -70,7 +70,7 @@ fn sync_counts(replica: &TestServer) -> (u64, u64, u64) {
 }
 
 #[test]
-fn only_the_changed_slot_is_sent_when_logs_are_too_short() {
+fn only_the_changed_slot_is_sent_when_log_history_is_unavailable() {
     let primary = primary();
     // Disable the background comparison so that it does not affect this test.
     assert_eq!(primary.connect().cmd("CONFIG SET repl-digest-period 0"), "+OK");
@@ -161,7 +161,7 @@ fn diverged_replica_receives_only_the_differences() {
 }
 
 #[test]
-fn writes_during_comparison_are_neither_lost_nor_duplicated() {
+fn writes_during_digest_comparison_are_neither_lost_nor_duplicated() {
     const WRITERS: usize = 4;
     let primary = primary();
     let mut replica = replica_of(&primary);
@@ -227,8 +227,8 @@ fn wait_both_in_sync(primary: &TestNode) {
     wait::until("its replica is in sync", || info_field(primary, "in_sync_copies") == "2");
 }
 
-/// Writes until stopped or the primary fails. Returns the highest number acknowledged at QUORUM for all
-/// keys.
+/// Keeps writing until it is stopped or the primary fails. Returns the highest number that was acknowledged
+/// at QUORUM for all keys.
 fn write_at_quorum(port: u16, keys: &[String], stop: &AtomicBool) -> u64 {
     let mut client = RawClient::connect(port, false);
     assert_eq!(client.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
@@ -316,7 +316,7 @@ fn quorum_writes_survive_replica_crash_during_catch_up() {
     }
 }
 
-/// Leaves a node's disk as if it had crashed during a range's full sync.
+/// Modifies a node's files to simulate a crash during the full sync of a range.
 fn simulate_crash_during_sync(node: &Path, range: usize) {
     let text = format!("rustidocs range manifest 1\nrange {range}\nbase receiving\nlogs 0 1000\nreaches 0\n");
     let crc = crc32fast::hash(text.as_bytes());

@@ -11,7 +11,8 @@ use crate::clustering::proxy::{info, raw, tag_at};
 use crate::support::raw::RawClient;
 use crate::support::server::TestServer;
 
-/// Three primaries with replicas. A stopped replica stays in the in-sync set for longer than a test takes.
+/// Starts three primaries with replicas. The timeout is long enough for a stopped replica to stay in the
+/// in-sync set for the entire test.
 pub(crate) fn long_timeout_cluster(options: &[&str]) -> Cluster {
     let options = [&["--appendonly", "yes"], options].concat();
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
@@ -22,7 +23,7 @@ pub(crate) fn long_timeout_cluster(options: &[&str]) -> Cluster {
     cluster
 }
 
-/// Checks whether the reply to a write on the first shard waits for its replica.
+/// Checks whether the first shard's primary waits for its replica before replying to a write.
 #[track_caller]
 fn check(cluster: &Cluster, client: &mut RawClient, waits: bool) {
     let (key, replica) = (tag_at(cluster, 0), cluster.node(3).process().unwrap());
@@ -37,7 +38,7 @@ fn check(cluster: &Cluster, client: &mut RawClient, waits: bool) {
 }
 
 #[test]
-fn setting_applies_unless_client_overrides_it() {
+fn configured_consistency_applies_unless_client_overrides_it() {
     let cluster = long_timeout_cluster(&["--cluster-proxy", "yes"]);
     let mut client = raw(cluster.node(0));
     check(&cluster, &mut client, false);

@@ -42,8 +42,8 @@ fn wait_for_rounds(replica: &TestServer, rounds: u64) {
     }
 }
 
-/// Fills memory until more keys are evicted. This takes few round trips, so it is rarely interrupted by a
-/// FLUSHALL.
+/// Fills memory until more keys are evicted. This takes only a few round trips, so it is rarely interrupted
+/// by a FLUSHALL.
 fn fill_until_evicted(primary: &TestServer) {
     let evicted = || primary.number("stats", "evicted_keys");
     let (before, value) = (evicted(), "x".repeat(4_000));
@@ -81,7 +81,7 @@ fn alter(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
     assert_eq!(altered, 1, "the log holds it once");
 }
 
-/// Tampers with an in-sync replica's log and waits until it matches its primary again.
+/// Tampers with an in-sync replica's log and waits until the replica matches its primary again.
 fn alter_until_repaired(primary: &TestServer, replica: &mut TestServer, key: &[u8], old: &[u8], new: &[u8]) {
     assert_same_data(primary, replica);
     wait_for_rounds(replica, 1);
@@ -143,7 +143,7 @@ fn renamed_key_is_detected_in_large_slot() {
 }
 
 #[test]
-fn comparison_can_be_enabled_at_runtime() {
+fn digest_comparison_can_be_enabled_at_runtime() {
     let primary = primary(&["--repl-digest-period", "0"]);
     let replica = replica_of(&primary);
     primary.connect().cmd("SET a 1");
@@ -155,7 +155,7 @@ fn comparison_can_be_enabled_at_runtime() {
 }
 
 #[test]
-fn no_false_positives_under_mixed_load() {
+fn digest_comparison_has_no_false_positives_under_mixed_load() {
     let seed = random_u64();
     println!("seed {seed}");
     let primary =

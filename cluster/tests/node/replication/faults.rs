@@ -7,7 +7,7 @@ use shared::slot::Slot;
 use crate::replication::{assert_same_data, primary, replica_of, wait_in_sync};
 use crate::support::server::TestServer;
 
-/// A replication frame: type, length, payload.
+/// Encodes a replication frame, which consists of a type, a length and a payload.
 fn frame(kind: u8, bytes: &[u8]) -> Vec<u8> {
     [&[kind][..], &(bytes.len() as u32).to_le_bytes(), bytes].concat()
 }
@@ -24,7 +24,7 @@ fn link_of(replica: &TestServer) -> (std::net::TcpStream, std::net::TcpListener)
 }
 
 #[test]
-fn garbage_from_primary_has_no_effect() {
+fn invalid_data_from_primary_has_no_effect() {
     let plan = |way: u8, history: &[u8]| frame(1, &[&[0; 128][..], &[way; 16], history].concat());
     let nonsense = [
         (b"-ERR go away\r\n".to_vec(), "the primary answered: ERR go away"),

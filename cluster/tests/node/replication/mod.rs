@@ -1,4 +1,5 @@
-//! A primary and its replicas: full and partial syncs, new writes, and data that must never be dropped.
+//! Replication tests covering full and partial syncs, propagation of new writes, and protection against data
+//! loss.
 
 mod catch_up;
 pub(crate) mod consistency;
@@ -31,7 +32,8 @@ pub(crate) fn replica_of(primary: &TestServer) -> TestServer {
     TestServer::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &port])
 }
 
-/// Waits until a replica has caught up. Its log is a prefix of the primary's, so equal offsets are enough.
+/// Waits until a replica has caught up. Comparing offsets is sufficient because the replica's log is a prefix
+/// of the primary's log.
 pub(crate) fn wait_in_sync(primary: &TestServer, replica: &TestServer) {
     wait::until("the replica has everything", || {
         replica.info("replication", "master_link_status") == "up"
@@ -298,7 +300,7 @@ fn info_has_all_redis_replication_fields() {
 }
 
 #[test]
-fn old_primary_follows_promoted_replica_from_common_history() {
+fn old_primary_resyncs_with_promoted_replica_from_their_common_history() {
     let old = primary();
     let new = replica_of(&old);
     random_commands(&old, 3);

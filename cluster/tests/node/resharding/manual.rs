@@ -9,7 +9,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{BlockingConnection, wait};
 use shared::slot::Slot;
 
-/// Returns a hash tag whose slot is below `bound`, and that slot.
+/// Returns a hash tag and its slot number, which is less than `bound`.
 pub(crate) fn tag_below(bound: u16) -> (String, u16) {
     let tags = (0..).map(|number| format!("t{number}"));
     let mut found = tags.map(|tag| (Slot::for_key(tag.as_bytes()).number(), tag));
@@ -17,7 +17,7 @@ pub(crate) fn tag_below(bound: u16) -> (String, u16) {
     (tag, slot)
 }
 
-/// Options for tests that pause a node without it being marked as failed.
+/// Options that let a test pause a node without the cluster marking it as failed.
 const PATIENT: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "10000"];
 
 /// A node's id.
@@ -172,7 +172,7 @@ fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
 }
 
 #[test]
-fn migrating_slot_replies_match_redis() {
+fn replies_during_slot_migration_match_redis() {
     let (redis, ours) =
         (migrate_slot_manually(ServerBinary::Redis), migrate_slot_manually(ServerBinary::Ours));
     let differences: Vec<String> = redis
@@ -253,7 +253,7 @@ fn power_loss_rolls_back_unsynced_migration() {
     assert_eq!(target.call(&["GET", &key]).as_str(), Some("1"));
 }
 
-/// Starts migrating a one-key slot from the first node to the second.
+/// Starts migrating a slot that contains a single key from the first node to the second.
 fn start_migration(cluster: Cluster) -> (Cluster, String) {
     let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
     let (tag, slot) = tag_below(5_000);
@@ -404,7 +404,7 @@ fn key_stays_on_source_if_target_cannot_confirm_durability() {
 }
 
 #[test]
-fn too_many_pending_claims_block_next_command() {
+fn next_command_waits_when_too_many_slot_claims_are_pending() {
     // One more than the maximum number of concurrent claims (slot_migration/claims).
     let slots: Vec<String> = (0..33).map(|slot: u16| slot.to_string()).collect();
     let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &PATIENT);

@@ -166,7 +166,7 @@ fn redis_cli_fixes_migration_after_target_failover() {
 }
 
 #[test]
-fn redis_cli_assigns_uncovered_slots_to_nodes_with_their_keys() {
+fn redis_cli_assigns_uncovered_slots_to_nodes_that_store_their_keys() {
     let InterruptedMigration { cluster, slot, keys, .. } = InterruptedMigration::new(0);
     let [free, held] = [b"key:8", b"key:9"].map(|key| Slot::for_key(key).to_string());
     let owner = cluster.owner_of("key:9");

@@ -1,4 +1,4 @@
-//! Manual slot migration while either shard's replicas lag behind their primaries or take over.
+//! Tests manual slot migration when a replica in either shard is lagging or is promoted.
 
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::{BlockingConnection, wait};
@@ -42,7 +42,7 @@ fn owns(cluster: &Cluster, at: usize, owner: &str, slot: &str) -> bool {
     nodes.as_str().is_some_and(|nodes| nodes.lines().any(owns))
 }
 
-/// Waits until `observer` lists `promoted` as a primary, and serves requests again.
+/// Waits until `observer` lists `promoted` as a primary and is serving requests again.
 fn wait_for_promotion(cluster: &Cluster, observer: usize, promoted: usize) {
     let (promoted, mut observer) = (id(&mut cluster.node(promoted).wire()), cluster.node(observer).wire());
     wait::until("the election result has spread", || {
@@ -53,7 +53,7 @@ fn wait_for_promotion(cluster: &Cluster, observer: usize, promoted: usize) {
 }
 
 #[test]
-fn promoted_source_replica_redirects_for_migrated_keys() {
+fn promoted_replica_of_source_redirects_requests_for_migrated_keys() {
     let mut cluster = long_timeout_cluster();
     let (tag, slot) = tag_below(5_000);
     let (slot, gone, stays) = (slot.to_string(), format!("{{{tag}}}gone"), format!("{{{tag}}}stays"));
@@ -111,7 +111,7 @@ fn redirect_waits_until_key_deletion_is_replicated() {
 }
 
 #[test]
-fn slot_claim_waits_for_electable_replicas_on_both_sides() {
+fn slot_claim_waits_for_electable_replicas_of_source_and_target() {
     // Test with the new owner's replica paused, then with the old owner's.
     for (primary, replica) in [(1, 4), (0, 3)] {
         let (cluster, slot) = migrated_cluster();
@@ -132,7 +132,7 @@ fn slot_claim_waits_for_electable_replicas_on_both_sides() {
 }
 
 #[test]
-fn nonempty_slot_is_not_claimed() {
+fn slot_cannot_be_claimed_while_source_still_has_keys() {
     let (cluster, slot, key) = migrating_cluster();
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let to_id = id(&mut target);
@@ -194,7 +194,7 @@ fn promoted_replica_inherits_pending_slot_claim() {
 }
 
 #[test]
-fn streaming_slot_cannot_be_migrated_manually() {
+fn slot_cannot_be_migrated_manually_during_streamed_migration() {
     let cluster = Cluster::ours(2, 0);
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let (from_id, to_id) = (id(&mut source), id(&mut target));

@@ -1,4 +1,5 @@
-//! Streaming slot migration. Killing any node mid-migration causes no client errors or data loss.
+//! Tests for streaming slot migration. Killing a node during a migration must not cause client errors or data
+//! loss.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read as _};
@@ -54,7 +55,8 @@ fn migrate_to(from: &TestNode, range: &str, to: &str) {
     assert_eq!(raw(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {range} NODE {to}")), "+OK");
 }
 
-/// A client that follows redirects, increments counters in transactions and checks they are consecutive.
+/// A client that follows redirects, increments counters in transactions, and checks that the resulting values
+/// are consecutive.
 struct Counter<'c> {
     cluster: &'c Cluster,
     client: RawClient,
@@ -436,7 +438,7 @@ fn interrupted_rebalance_keeps_its_progress() {
 }
 
 #[test]
-fn next_run_resumes_interrupted_rebalance() {
+fn interrupted_rebalance_resumes_when_run_again() {
     let mut cluster = Cluster::ours(2, 0);
     let new = cluster.add_primary(ServerBinary::Ours);
     // The new node is unresponsive, leaving time to interrupt the run.
@@ -462,7 +464,7 @@ fn next_run_resumes_interrupted_rebalance() {
     assert_eq!(slots, [5_461, 5_461, 5_462]);
 }
 
-/// A fake migration source that impersonates a real node and sends data when the test tells it to.
+/// A fake migration source that impersonates a real node and sends data on demand.
 struct FakeSource {
     wire: RawClient,
 }

@@ -11,7 +11,7 @@ use shared::resp::write;
 /// Reply timeout.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// Number of requests that [`RawClient::call_all`] sends before it reads.
+/// Number of requests that [`RawClient::call_all`] sends before reading the replies.
 const TOGETHER: usize = 200;
 
 /// A reply, exactly as received.
@@ -52,7 +52,7 @@ impl RawClient {
         raw
     }
 
-    /// Connects to a server on another machine, with RESP2.
+    /// Connects to a server on another machine using RESP2.
     pub(crate) fn connect_to(address: SocketAddr) -> RawClient {
         let stream = TcpStream::connect(address).expect("a listening server");
         stream.set_nodelay(true).unwrap();

@@ -1,4 +1,4 @@
-//! A direct RESP connection to the cluster, which keeps editing working while the document service is down.
+//! A direct RESP connection to the cluster, which lets users keep editing while the document service is down.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -25,7 +25,8 @@ use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_
 use crate::session::notice::to_sentence;
 use crate::session::room::{RoomInboundMessage, RoomOutboundMessage};
 
-/// Maximum number of edits being published concurrently. Later ones wait in the connection's queue.
+/// Maximum number of edits that can be published concurrently. Additional edits wait in the connection's
+/// queue.
 const PUBLISHING_MAX: usize = 256;
 
 /// Maximum number of channel events per iteration.
@@ -38,8 +39,8 @@ type SaveFuture = Pin<Box<dyn Future<Output = u64> + Send>>;
 ///
 /// # Errors
 ///
-/// [`ConnectionError::Refused`] if the address or login is rejected, [`ConnectionError::Unreachable`] if the
-/// cluster does not respond or the document cannot be read.
+/// Returns [`ConnectionError::Refused`] if the address or login is rejected, or
+/// [`ConnectionError::Unreachable`] if the cluster does not respond or the document cannot be read.
 pub async fn connect(
     url: &str,
     document: &DocumentId,
@@ -214,8 +215,8 @@ impl ClusterLink {
         Ok(())
     }
 
-    /// Waits for the channel to recover, which is quick after a slot migration but not if the cluster is
-    /// down.
+    /// Waits for the channel to recover. Recovery is quick after a slot migration, but takes longer if the
+    /// cluster is down.
     async fn resume(&mut self, channel: &mut Subscription) -> Result<(), &'static str> {
         let resumed = async {
             loop {
@@ -296,7 +297,7 @@ impl ClusterLink {
     }
 }
 
-/// Splits a large update into messages. One that cannot be split is left intact and rejected later.
+/// Splits a large update into messages. An update that cannot be split is left intact and is rejected later.
 fn split_into_messages(update: Bytes) -> impl Iterator<Item = Bytes> {
     let cut = UpdateChunks::new(update.clone(), UpdateLimits::DOCUMENT, MESSAGE_BYTES_MAX / 2);
     let whole = cut.is_err().then_some(update);

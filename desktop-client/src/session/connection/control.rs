@@ -1,8 +1,9 @@
-//! How a desktop app connected directly to the cluster uses the `docs:control` channel
-//! (`doc-service/CONTROL.md`).
+//! Handles the `docs:control` channel (`doc-service/CONTROL.md`) when the desktop app is connected directly
+//! to the cluster.
 //!
-//! The app asks a document service, if one is running, to hold the document open. Only then are RESP edits
-//! saved for everyone. The same channel notifies the app when the document is deleted.
+//! If a document service is running, the app requests that it keep the document open. This is required for
+//! edits made over RESP to be saved for all users. The same channel notifies the app when the document is
+//! deleted.
 
 use rustidocs_runtime::client::{Client, Command, Subscription, SubscriptionEvent};
 use rustidocs_runtime::rng::random_u64;
@@ -12,8 +13,8 @@ use shared::names::{CONTROL_CHANNEL, DocumentId};
 
 use crate::session::limits::HOLD_REPEAT;
 
-/// Asks a service to hold the document open, repeating the request for services that start later. Returns
-/// when the document is deleted.
+/// Requests that a service keep the document open, and repeats the request periodically in case a service
+/// starts later. Returns when the document is deleted.
 pub(super) async fn hold_until_deleted(client: &Client, document: &DocumentId) {
     let mut repeats = interval(HOLD_REPEAT);
     repeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -62,7 +63,8 @@ fn is_deletion_of(payload: &[u8], document: &DocumentId) -> bool {
         .is_ok_and(|message| message["event"] == "deleted" && message["document"] == document.as_str())
 }
 
-/// The request to hold the document open. The reply is ignored, because editing works without a service too.
+/// Builds the request to keep the document open. The reply is ignored because editing also works without a
+/// service.
 fn request(document: &DocumentId, number: u64) -> String {
     let id = format!("{number:016x}");
     json!({ "reply": format!("{CONTROL_CHANNEL}:answer:{id}"), "id": id, "op": "open", "document": document.as_str() })
@@ -74,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn request_follows_protocol_for_any_document_name() {
+    fn request_is_well_formed_for_any_document_name() {
         let document: DocumentId = "Ana's\"plan\"".parse().unwrap();
         let request: Value = serde_json::from_str(&request(&document, 7)).unwrap();
         assert_eq!(request["op"], "open");

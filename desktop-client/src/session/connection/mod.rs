@@ -2,9 +2,9 @@
 //!
 //! # Layout
 //!
-//! - [`websocket`]: to a document service, over the y-websocket protocol.
-//! - [`cluster`]: directly to the cluster, over RESP.
-//! - [`control`]: requests to save RESP edits, and deletion notices.
+//! - [`websocket`]: connects to a document service using the y-websocket protocol.
+//! - [`cluster`]: connects directly to the cluster using RESP.
+//! - [`control`]: sends requests to save RESP edits and receives deletion notifications.
 
 use rustidocs_document::DocumentKind;
 use rustidocs_document::users::Access;
@@ -42,11 +42,11 @@ pub enum ConnectionError {
     /// The server is unreachable or not responding. The room retries later.
     #[error("{0}")]
     Unreachable(String),
-    /// The server rejected the connection or is not trusted. Holds a message for the user, who can keep
-    /// editing. The room retries later.
+    /// The server rejected the connection or is not trusted. Contains a user-facing message. The user can
+    /// keep editing, and the room retries later.
     #[error("{0}")]
     Refused(String),
-    /// The user has no access to the document. Holds a user-facing message.
+    /// The user does not have access to the document. Contains a user-facing message.
     #[error("{0}")]
     Barred(String),
     /// The document already exists with a different kind.
@@ -67,9 +67,9 @@ impl DocumentConnection {
 ///
 /// # Errors
 ///
-/// [`ConnectionError::Unreachable`] if the server does not respond, [`ConnectionError::Refused`] if it is not
-/// trusted or rejects the connection, [`ConnectionError::Barred`] if the token grants no access to the
-/// document.
+/// Returns [`ConnectionError::Unreachable`] if the server does not respond, [`ConnectionError::Refused`] if
+/// it is not trusted or rejects the connection, or [`ConnectionError::Barred`] if the token does not grant
+/// access to the document.
 pub async fn connect(
     server: ServerAddress,
     document: DocumentId,

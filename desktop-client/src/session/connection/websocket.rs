@@ -51,9 +51,9 @@ type Socket = WebSocketStream<TcpStream>;
 ///
 /// # Errors
 ///
-/// [`ConnectionError::Unreachable`] if the service does not respond or closes the connection,
-/// [`ConnectionError::Refused`] if it is not trusted or rejects the handshake, [`ConnectionError::Barred`] if
-/// the token grants no access to the document.
+/// Returns [`ConnectionError::Unreachable`] if the service does not respond or closes the connection,
+/// [`ConnectionError::Refused`] if it is not trusted or rejects the handshake, or [`ConnectionError::Barred`]
+/// if the token does not grant access to the document.
 pub async fn connect(
     authority: &str,
     prefix: &str,
@@ -134,7 +134,7 @@ pub(crate) async fn handshake(
     Ok(socket)
 }
 
-/// Only an HTTP response counts as a rejection, not a connection that drops during the handshake.
+/// Classifies a handshake error. An HTTP response counts as a rejection, but a dropped connection does not.
 fn handshake_error(error: WebSocketError) -> ConnectionError {
     match error {
         WebSocketError::Http(answer) => rejection_error(&answer),
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn access_level_or_denial_reason_arrives_first() {
+    fn connecting_returns_access_level_or_reason_for_denial() {
         let revoked = || CloseFrame { code: 4401.into(), reason: "this link was revoked".into() };
         let (_, connection) = connect_to_mock(async |stream| {
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
@@ -430,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn saved_count_is_tracked_per_connection() {
+    fn saved_edit_count_is_tracked_per_connection() {
         let mut sent = SentEdits::default();
         [3, 4, 9].into_iter().for_each(|number| sent.push(number));
         assert_eq!(sent.mark_saved(0), None);

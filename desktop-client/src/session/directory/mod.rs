@@ -1,9 +1,9 @@
-//! The document list: read, create, rename, delete.
+//! Lists, creates, renames and deletes documents.
 //!
 //! # Layout
 //!
-//! - [`service`]: over HTTP from the document service.
-//! - [`cluster`]: over RESP, directly from the cluster's keys.
+//! - [`service`]: accesses the list through the document service over HTTP.
+//! - [`cluster`]: accesses the cluster's keys directly over RESP.
 
 use bytes::Bytes;
 use hyper::Method;
@@ -57,8 +57,8 @@ pub struct DocumentDetails {
 /// A filter on the list. The default matches everything.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ListFilter {
-    /// Words to find in the title or content. A cluster without a service supports only this filter, and only
-    /// on titles.
+    /// Search terms to match against the title or content. Without a document service, this is the only
+    /// supported filter, and it matches titles only.
     pub search: String,
     /// The list view to show.
     pub view: DocumentListView,
@@ -69,7 +69,7 @@ pub struct ListFilter {
 /// The listed documents and the user's permissions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listing {
-    /// The documents, most recently modified first. Older ones may be reachable only through search.
+    /// The documents, most recently modified first. Older documents may only appear in search results.
     pub entries: Vec<DocumentEntry>,
     /// The user's role for the listed documents.
     pub role: AccessRole,
@@ -107,7 +107,7 @@ pub enum DirectoryError {
     /// The server cannot handle the request right now. A retry may succeed.
     #[error("{0}")]
     Unavailable(String),
-    /// The user lacks permission.
+    /// The user does not have the required permission.
     #[error("{0}")]
     Barred(String),
 }
@@ -115,7 +115,7 @@ pub enum DirectoryError {
 /// A client for the document list.
 #[derive(Debug)]
 pub enum Directory {
-    /// Through a document service.
+    /// Accesses the list through a document service.
     Service(service::ServiceDirectory),
     /// Accesses the keys in the cluster directly.
     Cluster(cluster::ClusterDirectory),
@@ -139,7 +139,7 @@ impl Directory {
     /// Lists the documents that match the filter.
     ///
     /// # Errors
-    /// The server is unreachable or rejects the request.
+    /// Fails if the server is unreachable or rejects the request.
     pub async fn list(&self, wanted: &ListFilter) -> Result<Listing, DirectoryError> {
         let deadline = if *wanted == ListFilter::default() { DIRECTORY_DEADLINE } else { SEARCH_DEADLINE };
         match self {
@@ -153,8 +153,8 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
-    /// rejection, such as a missing permission.
+    /// Returns [`DirectoryError::Unreachable`] if the server cannot be reached. Also fails if the server
+    /// rejects the request, for example because of a missing permission.
     pub async fn create(
         &self,
         id: Option<DocumentId>,
@@ -195,8 +195,8 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
-    /// rejection, such as a missing permission.
+    /// Returns [`DirectoryError::Unreachable`] if the server cannot be reached. Also fails if the server
+    /// rejects the request, for example because of a missing permission.
     pub async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
         match self {
             Directory::Service(service) => service.kind(id).await,
@@ -208,8 +208,8 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
-    /// rejection, such as a missing permission.
+    /// Returns [`DirectoryError::Unreachable`] if the server cannot be reached. Also fails if the server
+    /// rejects the request, for example because of a missing permission.
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
         match self {
             Directory::Service(service) => service.rename(id, title).await,
@@ -221,8 +221,9 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Refused`] without a document service. [`DirectoryError::Unreachable`] if the server
-    /// cannot be reached. Otherwise the reason for the rejection, such as a missing permission.
+    /// Returns [`DirectoryError::Refused`] if there is no document service, or
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Also fails if the server rejects the
+    /// request, for example because of a missing permission.
     pub async fn call(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         match self {
             Directory::Service(service) => service.call(method, path, body).await,
@@ -236,8 +237,8 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
-    /// rejection, such as a missing permission.
+    /// Returns [`DirectoryError::Unreachable`] if the server cannot be reached. Also fails if the server
+    /// rejects the request, for example because of a missing permission.
     pub async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
         match self {
             Directory::Service(service) => service.delete(id).await,
@@ -262,7 +263,7 @@ impl Meta {
         Meta { id: id.to_string(), kind: kind.as_str().to_owned(), title, facts }
     }
 
-    /// Returns `None` if this version cannot open the document.
+    /// Returns `None` if this version of the app cannot open the document.
     pub(super) fn into_entry(self) -> Option<DocumentEntry> {
         let id: DocumentId = self.id.parse().ok()?;
         let kind = self.kind.parse().ok()?;

@@ -41,7 +41,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// A file exists at `path`, or the new one cannot be created, locked or written.
+    /// Fails if a file already exists at `path`, or if the new file cannot be created, locked or written.
     pub fn create(path: &Path, header: Header) -> io::Result<Journal> {
         let mut buffer = Vec::new();
         record::write_header(&header, &mut buffer)?;
@@ -54,7 +54,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// The write fails, for example because the disk is full.
+    /// Fails if the edit cannot be written, for example because the disk is full.
     pub fn append(&mut self, edit: &LocalEdit) -> io::Result<()> {
         let mut buffer = Vec::with_capacity(edit.update.len() + 32);
         record::write_edit(edit, &mut buffer);
@@ -65,7 +65,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// The file cannot be truncated, appended to or rewritten.
+    /// Fails if the file cannot be truncated, appended to or rewritten.
     pub fn mark_saved(&mut self, number: u64, pending: &PendingEdits) -> io::Result<()> {
         if pending.is_empty() {
             self.file.set_len(self.header_bytes)?;
@@ -85,7 +85,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// The new file cannot be written, synced or renamed, or its directory cannot be synced.
+    /// Fails if the new file cannot be written, synced or renamed, or if its directory cannot be synced.
     pub fn rewrite(&mut self, pending: &PendingEdits) -> io::Result<()> {
         let mut buffer = Vec::with_capacity(pending.bytes() + 1024);
         record::write_header(&self.header, &mut buffer)?;
@@ -109,7 +109,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// The file handle cannot be duplicated.
+    /// Fails if the file handle cannot be duplicated.
     pub fn take_unsynced(&mut self) -> io::Result<Option<File>> {
         if !std::mem::take(&mut self.unsynced) || self.bytes == self.header_bytes {
             return Ok(None);
@@ -121,17 +121,17 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// The fsync fails, so the edits may not be on disk.
+    /// Returns an error if fsync fails, in which case the edits may not be on disk.
     pub fn sync(&mut self) -> io::Result<()> {
         self.unsynced = false;
         self.file.sync_data()
     }
 
-    /// Closes the journal, keeping the file if it still holds edits.
+    /// Closes the journal, keeping the file if it still contains edits.
     ///
     /// # Errors
     ///
-    /// An empty journal cannot be removed, or one with edits cannot be synced.
+    /// Fails if an empty journal cannot be removed or a non-empty journal cannot be synced.
     pub fn close(self) -> io::Result<()> {
         if self.bytes == self.header_bytes { fs::remove_file(&self.path) } else { self.file.sync_data() }
     }
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn journal_holds_pending_edits_and_shrinks_once_they_are_saved() {
+    fn journal_stores_pending_edits_and_shrinks_once_they_are_saved() {
         let folder = TempDir::new();
         let path = folder.path().join("a.journal");
         let mut journal = Journal::create(&path, header()).unwrap();

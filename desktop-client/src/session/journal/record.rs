@@ -7,8 +7,8 @@
 //! - [`EDIT`]: `first: u64 LE`, `last: u64 LE`, one Yjs v1 update.
 //! - [`SAVED`]: `last: u64 LE`. Marks all edits up to this sequence number as *saved*.
 //!
-//! Reading stops at the first record that is torn or fails its checksum. The file is append-only, so a crash
-//! can only corrupt its tail.
+//! Reading stops at the first record that is incomplete or has an invalid checksum. The file is append-only,
+//! so a crash can only corrupt its tail.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -168,7 +168,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn saved_records_remove_exactly_the_edits_they_cover(steps in prop::collection::vec(prop_oneof![3 => Just(None), 1 => (0u64..40).prop_map(Some)], 0..60)) {
+        fn save_marker_removes_only_edits_up_to_its_sequence_number(steps in prop::collection::vec(prop_oneof![3 => Just(None), 1 => (0u64..40).prop_map(Some)], 0..60)) {
             let mut bytes = Vec::new();
             write_header(&header(), &mut bytes).unwrap();
             let (mut model, mut number) = (Vec::new(), 0);

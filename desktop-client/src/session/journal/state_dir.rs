@@ -51,7 +51,7 @@ impl OrphanedJournal {
     ///
     /// # Errors
     ///
-    /// The file cannot be removed.
+    /// Fails if the file cannot be removed.
     pub fn remove(self) -> io::Result<()> {
         fs::remove_file(&self.path)
     }
@@ -63,15 +63,15 @@ impl StateDir {
         StateDir { root: state.join("rustidocs").join(to_file_name(server)), server: server.to_owned() }
     }
 
-    /// Starts a journal for a document and adopts the edits of windows that have exited, pushing them to
-    /// `pending`. The old files are removed once the edits are on disk in the new journal. Edits for a
-    /// different kind of document are left in place, because they would corrupt this one. Returns the adopted
-    /// edits.
+    /// Creates a journal for a document and recovers the edits left by windows that have exited, adding them
+    /// to `pending`. The old files are removed once the edits are on disk in the new journal. Edits for a
+    /// different document kind are left in place because they would corrupt the document. Returns the
+    /// recovered edits.
     ///
     /// # Errors
     ///
-    /// The directory cannot be created or read, the new journal cannot be written, or an old one cannot be
-    /// removed. `pending` may already have some of the edits.
+    /// Fails if the directory cannot be created or read, the new journal cannot be written, or an old journal
+    /// cannot be removed. Some edits may already have been added to `pending`.
     pub fn open(
         &self,
         document: &DocumentId,
@@ -134,11 +134,13 @@ impl StateDir {
         self.document_dir(document).join("downloaded")
     }
 
-    /// Replaces a document's local copy. Not fsynced, since losing it only slows the next start.
+    /// Replaces a document's local copy. The file is not synced to disk, since losing it only slows down the
+    /// next launch.
     ///
     /// # Errors
     ///
-    /// The directory cannot be created, or the copy cannot be written or renamed. The old copy is then kept.
+    /// Fails if the directory cannot be created, or if the copy cannot be written or renamed. In that case,
+    /// the old copy is preserved.
     pub fn write_copy(&self, document: &DocumentId, kind: DocumentKind, state: &[u8]) -> io::Result<()> {
         let folder = self.create_document_dir(document)?;
         let beside = folder.join(format!("{:016x}.{COPY}", random_u64()));
@@ -147,11 +149,12 @@ impl StateDir {
         fs::rename(&beside, self.copy_path(document, kind))
     }
 
-    /// Removes the files of a deleted document, except journals that other windows hold.
+    /// Removes a deleted document's files, except for journals that are locked by other windows.
     ///
     /// # Errors
     ///
-    /// The directory cannot be read, or a file cannot be removed. A missing copy is not an error.
+    /// Fails if the directory cannot be read or a file cannot be removed. A missing local copy is not an
+    /// error.
     pub fn remove_document(&self, document: &DocumentId) -> io::Result<()> {
         for leftover in self.orphaned_journals(document)? {
             leftover.remove()?;
@@ -210,7 +213,8 @@ impl StateDir {
     }
 }
 
-/// Locks and returns the journals in a document's directory that no window holds, sorted by file name.
+/// Locks and returns the journals in a document's directory that are not in use by any window, sorted by file
+/// name.
 fn orphans_in(folder: &Path) -> io::Result<Vec<OrphanedJournal>> {
     let entries = match fs::read_dir(folder) {
         Ok(entries) => entries,
@@ -290,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn journals_and_copies_are_private() {
+    fn journals_and_local_copies_are_readable_only_by_owner() {
         let state = TempDir::new();
         // This directory was created by an older version.
         fs::create_dir_all(state.path().join("rustidocs")).unwrap();
@@ -327,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn servers_and_documents_are_isolated() {
+    fn state_is_stored_separately_per_server_and_document() {
         let state = TempDir::new();
         let (a, b) = (StateDir::new(state.path(), "ws://a"), StateDir::new(state.path(), "ws://b"));
         a.write_copy(&id("notes"), DocumentKind::Text, b"state").unwrap();

@@ -40,7 +40,8 @@ impl ViewChange {
         changes
     }
 
-    /// Maps a position through this change. A position exactly at an insertion stays before it.
+    /// Adjusts a position to account for this change. A position exactly at the insertion point stays before
+    /// the inserted text.
     pub fn map(&self, position: usize) -> usize {
         match self {
             ViewChange::Insert { at, text } if *at < position => position + text.chars().count(),
@@ -63,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn converts_delta_to_changes() {
+    fn converts_delta_to_text_changes() {
         let walk = vec![Delta::Retain(2), Delta::Insert("é😀".into()), Delta::Retain(1), Delta::Delete(3)];
         let changes =
             [ViewChange::Insert { at: 2, text: "é😀".into() }, ViewChange::Delete { at: 5, chars: 3 }];

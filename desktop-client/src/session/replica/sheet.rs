@@ -9,9 +9,10 @@ use super::text::CorruptReplicaError;
 /// A spreadsheet replica. Another thread can borrow it for long-running work, during which the UI shows the
 /// previous workbook.
 pub struct SheetReplica {
-    /// The document, or `None` while it is lent to another thread.
+    /// The document, or `None` while another thread is using it.
     document: Option<SheetDocument>,
-    /// The workbook from before the document was lent. It shares its cells with the document.
+    /// A snapshot of the workbook taken before the document was moved to another thread. It shares its cells
+    /// with the document.
     shown: Workbook,
     undo_state: (bool, bool),
     /// True while the document has only the default empty sheet.
@@ -24,7 +25,7 @@ impl SheetReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
+    /// Returns [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<SheetReplica, CorruptReplicaError> {
         let document = SheetDocument::new(client).map_err(|_| CorruptReplicaError)?;
         let (shown, undo_state) = Default::default();
@@ -36,12 +37,12 @@ impl SheetReplica {
         self.document.as_ref().map_or(&self.shown, SheetDocument::workbook)
     }
 
-    /// The document, for editing. `None` while it is lent out.
+    /// Returns the document for editing, or `None` while another thread is using it.
     pub fn document(&mut self) -> Option<&mut SheetDocument> {
         self.document.as_mut()
     }
 
-    /// Lends the document to another thread. `None` if it is already lent out.
+    /// Takes the document so that another thread can use it. Returns `None` if it has already been taken.
     pub fn lend(&mut self) -> Option<SheetDocument> {
         let document = self.document.take()?;
         self.shown = document.workbook().clone();
@@ -84,13 +85,13 @@ impl SheetReplica {
     }
 }
 
-/// Applies remote updates in one transaction. Returns the parts to redraw and recalculate. An untouched
-/// document's first update is its full state.
+/// Applies remote updates in one transaction and returns the parts to redraw and recalculate. If the document
+/// is still unmodified, the first update is treated as its full state.
 ///
 /// # Errors
 ///
-/// [`CorruptReplicaError`] if the document ends up corrupt. An update that is merely rejected is logged and
-/// skipped.
+/// Returns [`CorruptReplicaError`] if the document becomes corrupt. Rejected updates are logged and skipped
+/// without causing an error.
 pub fn apply(
     document: &mut SheetDocument,
     is_untouched: bool,

@@ -22,7 +22,7 @@ pub struct CorruptReplicaError;
 pub struct UndoOutcome {
     /// Changes for the view.
     pub changes: Vec<ViewChange>,
-    /// The update to send to peers. `None` if there was nothing to undo or redo.
+    /// The update to send to peers, or `None` if there was nothing to undo or redo.
     pub update: Option<Bytes>,
 }
 
@@ -46,7 +46,7 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
+    /// Returns [`CorruptReplicaError`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<TextReplica, CorruptReplicaError> {
         let document = TextDocument::new(client).map_err(|_| CorruptReplicaError)?;
         Ok(TextReplica {
@@ -79,7 +79,7 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
     pub fn splice(
         &mut self,
         at: usize,
@@ -107,7 +107,7 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
     pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, CorruptReplicaError> {
         self.memory.record(&self.document, splices);
         let splices = splices.iter().map(|splice| (splice.chars.clone(), &splice.text[..]));
@@ -120,7 +120,7 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
     pub fn repair(&mut self, is_reconnect: bool) -> Result<UndoOutcome, CorruptReplicaError> {
         let Some((before, steps, cause)) = self.unrepaired.take().filter(|_| !self.is_read_only()) else {
             return Ok(UndoOutcome::default());
@@ -135,8 +135,8 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the document ends up corrupt. An update that is merely rejected is logged
-    /// and skipped.
+    /// Returns [`CorruptReplicaError`] if the document becomes corrupt. Rejected updates are logged and
+    /// skipped without causing an error.
     pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, CorruptReplicaError> {
         let before = self.elsewhere.is_some().then(|| self.text().clone());
         let letters = self.document.visible().clone();
@@ -202,7 +202,7 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
     pub fn undo(&mut self) -> Result<UndoOutcome, CorruptReplicaError> {
         self.revert(TextDocument::undo)
     }
@@ -211,7 +211,7 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`CorruptReplicaError`] if the document is already corrupt, or this change corrupts it.
+    /// Returns [`CorruptReplicaError`] if the document is already corrupt or if this change corrupts it.
     pub fn redo(&mut self) -> Result<UndoOutcome, CorruptReplicaError> {
         self.revert(TextDocument::redo)
     }
@@ -241,7 +241,7 @@ impl TextReplica {
         !self.is_read_only() && self.document.can_redo()
     }
 
-    /// Ends the undo step. Later edits are undone separately.
+    /// Ends the current undo group, so that later edits are undone separately.
     pub fn close_undo_group(&mut self) {
         self.document.end_undo_step();
     }
@@ -258,7 +258,7 @@ impl TextReplica {
         Some(Caret { anchor: json(anchor)?, head: json(head)? })
     }
 
-    /// A peer's current selection: anchor and head, in characters.
+    /// Resolves a peer's selection to its current anchor and head, as character offsets.
     pub fn resolve(&self, caret: &Caret) -> Option<(usize, usize)> {
         if self.is_read_only() {
             return None;

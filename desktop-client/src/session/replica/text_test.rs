@@ -1,4 +1,5 @@
-//! Text documents edited by several replicas. Each has a view that applies only the changes it receives.
+//! Tests for text documents edited by several replicas. Each replica has a view that is updated only through
+//! the changes that the replica reports.
 
 use proptest::prelude::*;
 use ropey::Rope;

@@ -76,7 +76,7 @@ pub struct RoomOptions {
 /// State shared by all rooms.
 #[derive(Debug, Clone)]
 pub struct RoomContext {
-    /// The server that holds the documents.
+    /// The server that stores the documents.
     pub server: ServerAddress,
     /// The list of documents.
     pub directory: Arc<Directory>,
@@ -91,7 +91,7 @@ pub struct RoomContext {
 }
 
 impl RoomContext {
-    /// Replaces the local copy of a document. Returns false, and logs why, if that fails.
+    /// Replaces a document's local copy. On failure, logs the error and returns false.
     pub(in crate::session) fn store_copy(
         &self,
         document: &DocumentId,
@@ -133,7 +133,8 @@ pub struct Driver {
     is_hidden: bool,
     /// False once the user can no longer return to the page.
     has_page: bool,
-    /// True if the user has been warned, since leaving the page, that its edits cannot be saved.
+    /// True if the user has already been warned that the page's edits cannot be saved since they last left
+    /// the page.
     has_warned: bool,
     gone: bool,
     refused: Option<String>,
@@ -194,7 +195,8 @@ impl Driver {
         }
     }
 
-    /// Runs until the page is closed and everything is saved, or until a stop command or deletion.
+    /// Runs until the page is closed and all edits are saved, a stop command arrives, or the document is
+    /// deleted.
     pub async fn run(mut self) {
         if self.opening.id == 0 {
             self.drain();
@@ -407,7 +409,7 @@ impl Driver {
         }
     }
 
-    /// Notifies the user of a rejection once, not on every attempt.
+    /// Notifies the user of a rejection, without repeating the notice on every retry.
     fn notify_once(&mut self, why: String, words: String) {
         if self.refused.as_ref() != Some(&why) && self.opening.id != 0 {
             self.context.mailbox.notify(UserNotice::new(words));
@@ -552,7 +554,7 @@ async fn try_connect(
     connection::connect(server, document, kind).await
 }
 
-/// Generates a Yjs client id. With 53 random bits, it will not have been used before.
+/// Generates a Yjs client ID from 53 random bits, which makes collisions extremely unlikely.
 pub fn random_client() -> ClientId {
     random_u64() % FIRST_RESERVED_CLIENT
 }

@@ -7,7 +7,7 @@ use shared::protocol::StateVector;
 /// Messages from the room to the server, through the connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RoomOutboundMessage {
-    /// Requests everything not covered by this state vector.
+    /// Requests all updates that are not covered by this state vector.
     Ask(StateVector),
     /// A local edit. Once it is *saved*, the connection replies with a [`RoomInboundMessage::Saved`] that
     /// carries this sequence number or a higher one.
@@ -28,9 +28,9 @@ pub enum RoomOutboundMessage {
 pub enum RoomInboundMessage {
     /// A remote edit: one Yjs v1 update.
     Update(Bytes),
-    /// Everything the room requested has arrived.
+    /// All updates that the room requested have been received.
     Synced,
-    /// A peer requests everything not covered by this state vector.
+    /// A peer has requested all updates that are not covered by this state vector.
     Asked(StateVector),
     /// An awareness update.
     Presence(Bytes),
@@ -42,9 +42,9 @@ pub enum RoomInboundMessage {
     Access(Access),
     /// The document was deleted for everyone.
     Deleted,
-    /// The server rejected a message and is closing the connection. Holds the server's reason.
+    /// The server rejected a message and is closing the connection. Contains the reason given by the server.
     Refused(String),
-    /// The server is closing the connection because the user lacks permission or has lost access. Holds the
-    /// server's reason.
+    /// The server is closing the connection because the user does not have permission or has lost access.
+    /// Contains the reason given by the server.
     Barred(String),
 }

@@ -1,9 +1,10 @@
 //! A room represents one open document and sits between its page and its connection. It is a pure state
 //! machine that does no I/O and never reads the clock.
 //!
-//! The page submits its edits to the room, which numbers them, holds them until they are *saved*, and sends
-//! them to the connection. Remote edits reach the page only after being applied to the room's own copy of the
-//! document, which rejects malicious updates. Times are in milliseconds on a monotonic clock.
+//! The page submits its edits to the room, which assigns them sequence numbers, sends them over the
+//! connection, and retains them until they are *saved*. Remote edits reach the page only after being applied
+//! to the room's own copy of the document, which rejects malicious updates. Times are in milliseconds on a
+//! monotonic clock.
 //!
 //! # Layout
 //!
@@ -130,13 +131,13 @@ impl Room {
         &mut self.pending
     }
 
-    /// Applies an edit from the page and returns the edits to journal. A large edit, such as a big paste, is
-    /// split into several.
+    /// Applies an edit from the page and returns the edits to write to the journal. A large edit, such as a
+    /// big paste, is split into smaller edits.
     ///
     /// # Errors
     ///
-    /// [`EditRejection::Full`] if there are too many unsaved edits, [`EditRejection::Bad`] if the document
-    /// rejects the update.
+    /// Returns [`EditRejection::Full`] if there are too many unsaved edits, or [`EditRejection::Bad`] if the
+    /// document rejects the update.
     pub fn apply_local_edit(&mut self, update: Bytes, now_ms: u64) -> Result<Vec<LocalEdit>, EditRejection> {
         if self.is_full() {
             return Err(EditRejection::Full);
@@ -166,7 +167,8 @@ impl Room {
         self.kept = kept;
     }
 
-    /// Sets the user's access to the document. Without write permission, unsaved edits are held back.
+    /// Sets the user's access level for the document. Unsaved edits are not sent unless the user has write
+    /// permission.
     pub fn set_access(&mut self, access: Access) {
         self.access = access;
         if !self.can_write()
@@ -206,7 +208,8 @@ impl Room {
         self.presence.on_disconnect(now_ms);
     }
 
-    /// Handles a message from the connection. Returns the last saved edit number, if it advanced.
+    /// Handles a message from the connection. Returns the sequence number of the last saved edit if that
+    /// number increased.
     pub fn on_message(&mut self, message: RoomInboundMessage, now_ms: u64) -> Option<u64> {
         match message {
             RoomInboundMessage::Update(update) => self.apply_remote_update(update),
@@ -277,12 +280,13 @@ impl Room {
         Some(RoomOutboundMessage::Update { number: edit.last, update: edit.update.clone() })
     }
 
-    /// A closing page's final message, which tells peers to remove its awareness state.
+    /// Returns the final message to send when the page closes. It instructs peers to remove the page's
+    /// awareness state.
     pub fn leave_message(&mut self, now_ms: u64) -> RoomOutboundMessage {
         RoomOutboundMessage::Presence(self.presence.leave_message(now_ms).into())
     }
 
-    /// Takes the updates for the page since the last call.
+    /// Takes the remote updates that have arrived for the page since the last call.
     pub fn take_remote_updates(&mut self) -> Vec<Bytes> {
         std::mem::take(&mut self.foreign)
     }
@@ -335,7 +339,7 @@ impl Room {
         }
     }
 
-    /// Returns when [`Room::status`] will next change if no other event occurs.
+    /// Returns the time at which [`Room::status`] will next change, assuming no other event occurs.
     pub fn status_at_ms(&self, now_ms: u64) -> Option<u64> {
         self.saving.changes_at_ms(!self.pending.is_empty(), now_ms)
     }

@@ -1,5 +1,5 @@
-//! Tracks a document's Yjs root types other than its text or sheets. Listing them reads the whole document,
-//! so the list is rebuilt at a limited rate and only when it may have changed.
+//! Tracks a document's Yjs root types other than its text or sheets. Listing them requires a scan of the
+//! whole document, so rebuilds are rate-limited and only happen when the list may have changed.
 
 use rustidocs_document::Document;
 use rustidocs_document::other_roots::{self, OtherRoots};

@@ -8,7 +8,7 @@ use super::*;
 
 const PAGE: ClientId = 5;
 
-/// A time after all edits, when the user is idle and no acknowledgment is overdue yet.
+/// A timestamp after the last edit, at which the user is idle but no acknowledgment is overdue yet.
 const NOW_MS: u64 = 1_000;
 
 fn room() -> Room {
@@ -91,7 +91,7 @@ fn edits_sent_on_lost_connection_are_resent() {
 }
 
 #[test]
-fn edits_are_held_until_write_access_is_restored() {
+fn edits_stay_queued_until_write_access_is_restored() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     let [reader, writer] =
         [AccessRole::Read, AccessRole::Write].map(|role| Access { role, ..Access::without_auth() });
@@ -221,10 +221,10 @@ struct Window {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
 
-    /// Two windows and a server, with connections that can drop at any message. All converge on the same
-    /// text, and no edit is reported *saved* unless the server has it.
+    /// Simulates two windows and a server whose connections can drop at any point. All three must converge on
+    /// the same text, and no edit may be reported as *saved* unless the server has received it.
     #[test]
-    fn converges_despite_disconnects(steps in prop::collection::vec(step(), 1..120)) {
+    fn replicas_converge_despite_disconnects(steps in prop::collection::vec(step(), 1..120)) {
         let mut server = Typist::new(77);
         let mut windows: Vec<Window> = [5, 6].map(|client| Window {
             page: Typist::new(client),

@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn handlers_match_the_menu_shared_with_the_web_app() {
+    fn menu_handlers_match_the_shared_menu_definition() {
         assert_eq!(handlers().map(|(id, _)| id).collect::<BTreeSet<_>>(), items("cellMenu"));
     }
 }

@@ -1,12 +1,12 @@
 //! The bridge between the widgets and a spreadsheet replica.
 //!
-//! User actions become edits immediately, inside the widget's signal handler; only long-running work
-//! continues afterward. The edited cell is tracked by its stable id, so a concurrently inserted row does no
-//! harm.
+//! User actions are converted to edits immediately, inside the widget's signal handler; only long-running
+//! work continues afterward. The cell being edited is tracked by its stable ID, so concurrent row insertions
+//! do not affect the edit.
 //!
 //! # Layout
 //!
-//! - [`display`]: presents the workbook. [`editing`]: turns user input into edits.
+//! - [`display`]: displays the workbook. [`editing`]: turns user input into edits.
 //! - [`formulas`]: formula editing aids. [`data`]: tables, charts, names, notes and search.
 //! - [`menu`]: the context menu. [`tools`]: the toolbar. [`saving`]: file export.
 
@@ -112,7 +112,8 @@ pub(super) struct Binding {
     replica: RefCell<SheetReplica>,
     background: BackgroundJobs,
     outgoing: OutgoingEdits,
-    /// `None` if the thread could not be spawned, in which case formulas display nothing.
+    /// The formula evaluator, or `None` if its thread could not be spawned, in which case formula cells
+    /// appear blank.
     evaluator: RefCell<Option<EvaluatorClient>>,
     /// The formula values calculated so far.
     values: RefCell<Arc<Values>>,
@@ -120,12 +121,12 @@ pub(super) struct Binding {
     shown: RefCell<SheetId>,
     /// The region of the current sheet that is loaded into the grid.
     filled: RefCell<LoadedRegion>,
-    /// The cell in the formula bar, with its sheet. An edit changes this cell, even if another sheet is shown
-    /// while a formula is typed.
+    /// The cell shown in the formula bar, and its sheet. Edits apply to this cell even if the user switches
+    /// sheets while typing a formula.
     target: RefCell<Option<(SheetId, CellKey)>>,
     /// The cell's content when editing began. `None` if the user typed over it.
     offered: RefCell<Option<String>>,
-    /// The document state that the user last saw before the cell editor covered the cell.
+    /// The document state that the user last saw before opening the cell editor.
     seen: RefCell<Option<SeenToken>>,
     /// The workbook version that the addresses in the edited formula refer to, if it is not the current
     /// version.

@@ -92,32 +92,32 @@ impl SheetFixture {
         self.binding.grid_event(event);
     }
 
-    /// Ana selects cells.
+    /// Simulates Ana selecting cells.
     pub(super) fn select(&self, selection: Selection) {
         self.binding.parts.grid.select(selection);
     }
 
-    /// Ana selects a cell, types over it and presses Enter.
+    /// Simulates Ana selecting a cell, typing a new value and pressing Enter.
     pub(super) fn type_into(&self, cell: &str, text: &str) {
         self.select(Selection::cell(at(cell)));
         self.begin_edit(text);
         self.end_edit(CellEditOutcome::Commit(None));
     }
 
-    /// Ana types over the active cell, but does not end the edit.
+    /// Simulates Ana typing a new value into the active cell without committing it.
     pub(super) fn begin_edit(&self, text: &str) {
         let first: String = text.chars().take(1).collect();
         self.emit(GridEvent::Edit(Some(first)));
         self.replace_text(text);
     }
 
-    /// Ana replaces the text in the editor.
+    /// Simulates Ana replacing the text in the cell editor.
     pub(super) fn replace_text(&self, text: &str) {
         self.binding.parts.editor.entry().set_text(text);
         self.binding.parts.editor.entry().set_position(-1);
     }
 
-    /// Ana continues typing at the caret.
+    /// Simulates Ana typing more text at the caret.
     pub(super) fn type_more(&self, text: &str) {
         if !self.binding.parts.editor.is_editing() {
             self.emit(GridEvent::Edit(Some(String::new())));
@@ -131,7 +131,7 @@ impl SheetFixture {
         }
     }
 
-    /// Ana clicks on cells. Returns true if they were inserted into her formula.
+    /// Simulates Ana clicking cells. Returns true if a reference to them was inserted into her formula.
     pub(super) fn point_at(&self, from: &str, to: &str) -> bool {
         self.binding.point(range(from, to))
     }
@@ -150,12 +150,12 @@ impl SheetFixture {
         assert!(!bar.get_visible(), "{label} did not resolve the conflict");
     }
 
-    /// Ana finishes editing a cell.
+    /// Simulates Ana finishing a cell edit.
     pub(super) fn end_edit(&self, outcome: CellEditOutcome) {
         self.binding.handle_edit_outcome(outcome);
     }
 
-    /// Ben makes an edit. Ana does not receive it yet.
+    /// Applies an edit to Ben's replica without delivering it to Ana.
     pub(super) fn remote_edit(
         &mut self,
         edit: impl FnOnce(&mut SheetDocument, &str) -> Result<SheetEdit, EditError>,
@@ -164,18 +164,18 @@ impl SheetFixture {
         self.unheard.extend(edit.updates.into_iter().map(Bytes::from));
     }
 
-    /// Ben types into a cell.
+    /// Simulates Ben typing into a cell.
     pub(super) fn remote_type_into(&mut self, cell: &str, text: &str) {
         self.remote_edit(|document, sheet| document.type_into(sheet, at(cell), text));
     }
 
-    /// Ana receives Ben's edits.
+    /// Delivers Ben's edits to Ana.
     pub(super) fn sync_from_ben(&mut self) {
         let updates = std::mem::take(&mut self.unheard);
         self.binding.receive(&updates);
     }
 
-    /// Ben receives Ana's edits. Returns the number of updates, and the latest fields of Ana's awareness
+    /// Delivers Ana's edits to Ben. Returns the number of updates and the latest fields of Ana's awareness
     /// state.
     pub(super) fn sync_to_ben(&mut self) -> (usize, BTreeMap<&'static str, Value>) {
         let (edits, presence) = self.sent.take();
@@ -185,14 +185,14 @@ impl SheetFixture {
         (edits.len(), presence)
     }
 
-    /// Waits until the formulas are computed, and shows them.
+    /// Waits for recalculation to finish and displays the results.
     pub(super) fn recalculate(&self) {
         let waited = self.binding.evaluator.borrow().as_ref().map(|evaluator| evaluator.wait(TIMEOUT));
         assert!(waited.flatten().is_some(), "formulas are computed");
         self.binding.show_computed_values();
     }
 
-    /// A cell as rendered.
+    /// Returns a cell as it is rendered in the grid.
     pub(super) fn rendered_cell(&self, cell: &str) -> Option<DisplayCell> {
         self.binding.parts.grid.read(|model| model.cells.get(&at(cell)).cloned())
     }

@@ -172,7 +172,7 @@ impl Binding {
         self.update_toolbar();
     }
 
-    /// Merges the selected cells, or unmerges the active one.
+    /// Merges the selected cells, or unmerges the active cell.
     fn merge(self: &Rc<Self>) {
         let (range, active) = (self.range(), self.selection().active);
         if self.with_sheet(|_, sheet| sheet.merged().at(active).is_some()) == Some(true) {

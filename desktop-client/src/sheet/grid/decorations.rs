@@ -34,7 +34,7 @@ pub struct Decorations {
     pub frozen: Position,
     /// The filter that applies to the local user.
     pub filter: Option<FilterHeader>,
-    /// The row and column groups that are not inside a collapsed one.
+    /// The row and column groups, excluding groups nested inside a collapsed group.
     pub(super) groups: [Vec<OutlineGroup>; 2],
     /// Deepest row group level.
     pub(super) row_levels: usize,
@@ -46,7 +46,7 @@ pub struct Decorations {
     pub(super) dropping: Option<(sheet::Axis, usize)>,
 }
 
-/// The header row of a filter. Its cells have buttons.
+/// A filter's header row, whose cells display filter buttons.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FilterHeader {
     /// The index of the header row.
@@ -75,7 +75,7 @@ impl Decorations {
 pub enum DimensionEvent {
     /// Autofills from the selected cells to the corner of this selection.
     FillTo {
-        /// The selected cells plus those to fill.
+        /// The range that covers both the selected cells and the cells to fill.
         into: Selection,
         /// True to copy the cells instead of continuing a series.
         copies: bool,
@@ -86,9 +86,9 @@ pub enum DimensionEvent {
     Copy(sheet::Axis),
     /// Moves the selected rows or columns to just before the given index.
     MoveTo(sheet::Axis, usize),
-    /// Moves the selected rows or columns by one.
+    /// Moves the selected rows or columns by one position.
     Step {
-        /// Rows or columns.
+        /// Whether to move rows or columns.
         axis: sheet::Axis,
         /// True to move down or right, false to move up or left.
         forward: bool,
@@ -106,7 +106,7 @@ pub enum DimensionEvent {
     OpenFilter(usize),
 }
 
-/// The event for a key. `None` if it is not a row or column shortcut.
+/// Returns the event for a key press, or `None` if the key is not a row or column shortcut.
 pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> Option<GridEvent> {
     let is_held = |modifier| modifiers.contains(modifier);
     let (alt, control, shift) = (
@@ -142,7 +142,7 @@ pub(super) fn event_for_key(grid: &Grid, key: Key, modifiers: ModifierType) -> O
     }
 }
 
-/// The target of the menu key: the selected rows or columns, or a cell.
+/// Returns the context menu target for the Menu key: either the selected rows or columns, or a cell.
 pub(super) fn menu_part(grid: &Grid) -> GridPart {
     grid.read(|model| {
         let Selection { active, .. } = model.selection;
@@ -195,7 +195,8 @@ impl Model {
         (x - right).abs() <= HANDLE_REACH && (y - bottom).abs() <= HANDLE_REACH
     }
 
-    /// The range filled by dragging the handle to a cell. It grows in one direction only.
+    /// Returns the range to fill when the fill handle is dragged to a cell. The range extends in only one
+    /// direction.
     pub(super) fn fill_target(&self, to: Position) -> Selection {
         let CellRange { first_row, first_col, last_row, last_col } =
             self.merges.expand_range(self.selection.range());

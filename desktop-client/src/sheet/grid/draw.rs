@@ -22,7 +22,7 @@ mod overlays;
 
 /// Padding between a cell's border and its text, in pixels.
 const PADDING: f64 = 5.0;
-/// Maximum number of columns outside a pane from which text can overflow into it.
+/// Maximum number of columns outside a pane to check for text that overflows into the pane.
 const RUN_COLS: usize = 20;
 /// Length of the dashes and gaps around cut cells, in pixels.
 const DASH: f64 = 4.0;
@@ -142,7 +142,7 @@ impl GridFrame<'_> {
         self.draw_indicators(snapshot, colors, rows, cols);
     }
 
-    /// Draws the buttons in a filter's header row. A button is drawn filled if its column has a condition.
+    /// Draws the buttons in a filter's header row. Columns with an active condition get a filled button.
     fn draw_filter_buttons(
         &mut self,
         widget: &gtk::Widget,

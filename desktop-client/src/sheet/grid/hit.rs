@@ -5,7 +5,7 @@ use rustidocs_sheet as sheet;
 use super::model::{HEADER_HEIGHT, Model};
 use crate::sheet::selection::Position;
 
-/// Maximum distance from a border at which dragging resizes, in pixels.
+/// Maximum distance from a border at which a drag starts a resize, in pixels.
 const BORDER_GRIP: f64 = 4.0;
 
 /// A part of the grid.

@@ -1,4 +1,4 @@
-//! The grid's GObject: scrolling, sizing, viewport.
+//! The grid's GObject implementation, which handles scrolling, sizing and the viewport.
 
 use std::cell::{Cell, RefCell};
 use std::ops::Range;

@@ -14,7 +14,7 @@ use crate::sheet::selection::{Direction, Position, Selection};
 use crate::sheet::tools::ToolEvent;
 use crate::ui::keys::is_text_input;
 
-/// Purpose of the current drag.
+/// The kind of drag operation in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub(super) enum Drag {
     /// No drag is in progress.
@@ -230,7 +230,7 @@ fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part:
     }
 }
 
-/// Starts the action of the handle under the pointer. Returns false if the pointer is not on a handle.
+/// Starts the action for the handle under the pointer. Returns false if the pointer is not over a handle.
 fn try_grab_handle(grid: &Grid, part: Option<GridPart>, count: i32, shift: bool, x: f64, y: f64) -> bool {
     let scroll = grid.imp().scroll();
     let event = match part {
@@ -288,8 +288,8 @@ fn try_point(grid: &Grid, at: Selection) -> bool {
     grid.imp().point.borrow().as_ref().is_some_and(|take| take(at))
 }
 
-/// Selects without scrolling. The clicked part is already visible, and selecting a column must not scroll to
-/// its end.
+/// Changes the selection without scrolling. The clicked area is already visible, and selecting a column must
+/// not scroll to the bottom of the sheet.
 fn select_without_scrolling(grid: &Grid, selection: Selection) {
     let selection = grid.read(|model| model.merges.snap_selection(selection));
     let changed = grid.read(|model| model.selection != selection);
@@ -435,7 +435,8 @@ fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     true
 }
 
-/// Opens the cell editor and forwards the current key to it, since only an entry supports input methods.
+/// Opens the cell editor and forwards the current key event to it, because input methods only work in an
+/// entry widget.
 fn pass_to_editor(grid: &Grid, keys: &gtk::EventControllerKey) -> bool {
     grid.imp().report(GridEvent::Edit(Some(String::new())));
     if let Some(entry) = grid.root().and_then(|root| root.focus()).filter(|focus| focus.is::<gtk::Text>()) {
@@ -457,7 +458,8 @@ fn expand_selection(model: &Model, key: Key, control: bool) -> Selection {
     Selection { active: at(from), extent: at(to) }
 }
 
-/// Opens the context menu for the selected rows or columns, or for the active cell at its bottom corner.
+/// Opens the context menu for the selected rows or columns, or for the active cell. The cell menu appears at
+/// the bottom corner of the cell.
 fn menu(grid: &Grid) -> GridEvent {
     let (at, part) = (grid.read(|model| model.selection.active), decorations::menu_part(grid));
     if part == GridPart::Cell(at) {
@@ -479,7 +481,7 @@ fn arrow(key: Key) -> Option<Direction> {
     }
 }
 
-/// The direction for Enter and Tab.
+/// Returns the direction in which Enter or Tab moves the selection.
 fn step(key: Key, control: bool, shift: bool) -> Option<Direction> {
     match key {
         Key::Return | Key::KP_Enter if shift => Some(Direction::Up),
@@ -490,7 +492,8 @@ fn step(key: Key, control: bool, shift: bool) -> Option<Direction> {
     }
 }
 
-/// Number of rows to move by one page, including any hidden by a filter. `way` is 1 for down and -1 for up.
+/// Returns the number of rows that Page Up or Page Down moves by, including rows hidden by a filter. `way` is
+/// 1 for down and -1 for up.
 fn page_rows(grid: &Grid, extend: bool, way: f64) -> usize {
     let seen = grid.viewport().0;
     grid.read(|model| {

@@ -23,7 +23,7 @@ fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
 }
 
 #[test]
-fn keys_follow_spreadsheet_conventions() {
+fn key_bindings_follow_spreadsheet_conventions() {
     on_display(|| {
         let (grid, said) = grid();
         let (none, control, shift) =

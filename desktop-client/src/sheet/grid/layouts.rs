@@ -18,14 +18,14 @@ struct Key {
     text: Rc<str>,
     width: i32,
     align: Align,
-    /// Bold, italic, underline, strike, wrapped.
+    /// Flags for bold, italic, underline, strikethrough and text wrapping.
     looks: [bool; 5],
     /// Font size, in thousandths of the default.
     size: Option<u32>,
     font: Option<Rc<str>>,
 }
 
-/// Layouts by text, width and style.
+/// A cache of text layouts, keyed by text, width and style.
 #[derive(Default)]
 pub(super) struct LayoutCache {
     kept: HashMap<Key, (pango::Layout, i32)>,

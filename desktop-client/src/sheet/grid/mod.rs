@@ -10,8 +10,8 @@
 //! - [`decorations`]: filter buttons, the fill handle, row and column moves, and their events.
 //! - [`layouts`]: text layouts, cached across frames.
 //! - [`draw`]: renders a frame. [`borders`]: draws merged cells and borders.
-//! - [`input`]: keys, clicks and drags as events.
-//! - [`imp`]: the GObject.
+//! - [`input`]: converts key presses, clicks and drags into events.
+//! - [`imp`]: the GObject implementation.
 
 use relm4::gtk;
 use relm4::gtk::glib;
@@ -158,13 +158,13 @@ impl Grid {
         self.imp().follow_shift(axis, pixels);
     }
 
-    /// Selects cells and scrolls the moving corner into view.
+    /// Selects cells and scrolls the moving end of the selection into view.
     pub fn select(&self, selection: Selection) {
         self.imp().select(selection);
     }
 
-    /// Moves the selection one cell for Tab or Enter. After a run of Tabs, Enter returns to the starting
-    /// column.
+    /// Moves the selection by one cell in response to Tab or Enter. After a series of Tab presses, Enter
+    /// returns to the starting column.
     pub fn step(&self, way: Direction) {
         let (moved, tabbed) = self.read(|model| {
             let from = model.selection.active;
@@ -197,7 +197,7 @@ impl Grid {
             && (top.max(first.1)..top + height).contains(&y)
     }
 
-    /// Sets the grid's description for assistive technologies, which cannot see custom-drawn cells.
+    /// Sets the grid's description for assistive technologies, which cannot access custom-drawn cells.
     pub fn describe(&self, words: &str) {
         if self.tooltip_text().as_deref() == Some(words) {
             return;
@@ -218,8 +218,8 @@ impl Grid {
         self.imp().viewport()
     }
 
-    /// The origin of a cell's pane in widget pixels. Anything before it is covered by headers and frozen
-    /// panes.
+    /// Returns the origin of the pane that contains a cell, in widget coordinates. The area above and to the
+    /// left of it is covered by headers and frozen panes.
     pub fn pane_start(&self, at: Position) -> (f64, f64) {
         self.read(|model| model.pane_start(at))
     }

@@ -50,9 +50,9 @@ pub struct DisplayCell {
     pub vertical: VerticalAlign,
     /// True if long text wraps.
     pub wrap: bool,
-    /// Top, right, bottom and left borders. A color of `None` means the text color.
+    /// The top, right, bottom and left borders. A border whose color is `None` uses the text color.
     pub borders: [Option<(BorderLine, Option<gdk::RGBA>)>; 4],
-    /// Font size as a multiple of the default. `None` for 1.
+    /// Font size as a multiple of the default size. `None` means the default size.
     pub scale: Option<f64>,
     /// Font families in fallback order.
     pub font: Option<Rc<str>>,
@@ -60,7 +60,7 @@ pub struct DisplayCell {
     pub indent: f64,
     /// Link target.
     pub link: Option<String>,
-    /// The data bar: both ends as fractions of the cell's width, and its color.
+    /// The data bar's start and end, as fractions of the cell width, and its color.
     pub bar: Option<(f64, f64, gdk::RGBA)>,
 }
 
@@ -116,16 +116,18 @@ pub struct Model {
     pub cols: Axis,
     /// The non-empty cells, covering at least the viewport.
     pub cells: HashMap<Position, DisplayCell>,
-    /// The merged ranges. The first cell of each spans the whole range.
+    /// The merged ranges. The first cell in each range is drawn across the whole range.
     pub merges: Merges,
-    /// Number of rows and columns up to the last filled cell. The scroll bars span these and a little more.
+    /// Number of rows and columns up to the last non-empty cell. The scrollbars cover this range plus a small
+    /// margin.
     pub used: Position,
-    /// Number of rows the scrollbar currently spans. The row headers are wide enough for their numbers.
+    /// Number of rows that the scrollbar currently covers. The row headers are sized to fit the largest row
+    /// number in this range.
     pub(super) spanned_rows: usize,
     /// The selected cells.
     pub selection: Selection,
-    /// Ranges selected earlier with Ctrl. Valid as long as the active cell matches the position stored with
-    /// them.
+    /// Additional ranges selected with Ctrl+click. They remain valid as long as the active cell matches the
+    /// stored position.
     pub(super) more: (Vec<Selection>, Position),
     /// True if gridlines are hidden.
     pub hides_grid: bool,

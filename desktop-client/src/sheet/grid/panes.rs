@@ -13,7 +13,7 @@ use crate::sheet::selection::Position;
 /// with the rest of the sheet.
 const FROZEN_SHARE_MAX: f64 = 0.75;
 
-/// A span of visible rows or columns, frozen or not.
+/// A contiguous range of visible rows or columns that are either all frozen or all scrollable.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Pane {
     pub(super) lines: Range<usize>,

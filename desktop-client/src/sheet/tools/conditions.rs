@@ -1,4 +1,4 @@
-//! The conditional formatting dialog: the sheet's rules and a form for adding one.
+//! The conditional formatting dialog, which lists the sheet's rules and has a form for adding a new rule.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -16,7 +16,7 @@ use crate::ui::accessible::{icon_button, named};
 use crate::ui::adaptive::ellipsize_dropdown;
 use crate::ui::icons::swatch;
 
-/// Colors per row. More would not fit in a narrow window.
+/// Number of color swatches per row, chosen to fit in a narrow window.
 const COLORS_IN_ROW: i32 = 5;
 
 /// A rule in the list.

@@ -14,7 +14,7 @@ use crate::sheet::strokes::stroke;
 use crate::ui::accessible::named;
 use crate::ui::icons::{drawing_area, icon, paint, swatch};
 
-/// Colors per row.
+/// Number of color swatches per row.
 const COLORS_IN_ROW: i32 = 5;
 
 /// A number format's menu label.
@@ -52,7 +52,7 @@ impl Toolbar {
             .build()
     }
 
-    /// Font sizes and some widely available fonts.
+    /// Creates the font menu, which lists font sizes and some widely available fonts.
     pub(super) fn font_menu(&self) -> gtk::Widget {
         let entry = |words: &str, change| (words.to_owned(), ToolEvent::Format(change));
         let sizes = [8, 9, 10, 11, 12, 14, 18, 24, 36]
@@ -65,7 +65,7 @@ impl Toolbar {
         both.upcast()
     }
 
-    /// The number formats, with examples.
+    /// Creates the number format menu, with an example of each format.
     pub(super) fn number_format_menu(&self) -> gtk::Widget {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
         let (chosen, locale) = (self.0.shown.borrow().choice, self.0.locale.get());
@@ -91,7 +91,7 @@ impl Toolbar {
         list.upcast()
     }
 
-    /// The text or fill colors.
+    /// Creates the text color or fill color menu.
     pub(super) fn color_menu(
         &self,
         none: &str,
@@ -115,7 +115,7 @@ impl Toolbar {
         grid.upcast()
     }
 
-    /// The border sides and line style.
+    /// Creates the border menu, with options for the sides and line style.
     pub(super) fn border_menu(&self) -> gtk::Widget {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
         let grid = gtk::Grid::new();
@@ -173,7 +173,8 @@ impl Toolbar {
         list.upcast()
     }
 
-    /// Creates radio buttons for one style property of the next border to be applied.
+    /// Creates radio buttons for one border style property. The choice takes effect the next time a border is
+    /// applied.
     fn line_choices(
         &self,
         columns: i32,
@@ -199,7 +200,7 @@ impl Toolbar {
         grid
     }
 
-    /// The text alignment options.
+    /// Creates the text alignment menu.
     pub(super) fn alignment_menu(&self) -> gtk::Widget {
         let grid = gtk::Grid::new();
         let shown = self.0.shown.borrow();
@@ -250,7 +251,7 @@ impl Toolbar {
         grid.attach(button, col, row, 1, 1);
     }
 
-    /// On click, reports an event and closes the menu.
+    /// Connects a click handler that emits an event and closes the menu.
     fn connect_choice(&self, button: &impl IsA<gtk::Button>, event: ToolEvent) {
         close_on_click(button);
         self.connect(button, move |_| Some(event.clone()));

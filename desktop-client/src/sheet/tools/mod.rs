@@ -33,7 +33,7 @@ pub enum ToolEvent {
     Toggle(FontStyle),
     /// Formats the selected cells.
     Format(StyleChange),
-    /// Merges the selected cells, or unmerges a merged one.
+    /// Merges the selected cells, or unmerges them if they are already merged.
     Merge,
     /// Prompts for a number format code.
     AskFormat,
@@ -43,7 +43,8 @@ pub enum ToolEvent {
     Sort(bool),
     /// Toggles the filter.
     Filter,
-    /// Freezes everything above and left of the active cell, or unfreezes all.
+    /// Freezes the rows above and the columns to the left of the active cell, or unfreezes all rows and
+    /// columns.
     Freeze,
     /// Inserts a chart.
     Chart,
@@ -83,10 +84,11 @@ struct ToolbarInner {
 }
 
 impl ToolEvent {
-    /// The event for a key pressed in the grid. `code` is its hardware keycode, since shifted digits vary by
-    /// keyboard layout. The shortcuts are those shared by LibreOffice and Google Sheets.
+    /// Returns the event for a key pressed in the grid. `code` is the hardware keycode, which is needed
+    /// because Shift+digit produces different characters on different keyboard layouts. The shortcuts are
+    /// common to LibreOffice and Google Sheets.
     pub fn from_key(key: Key, code: u32, modifiers: ModifierType, locale: &Locale) -> Option<ToolEvent> {
-        /// Hardware keycode for `1`. The other digits follow.
+        /// Hardware keycode for the `1` key. The other digit keys have consecutive keycodes.
         const DIGIT_1: u32 = 10;
         if !modifiers.contains(ModifierType::CONTROL_MASK) || modifiers.contains(ModifierType::ALT_MASK) {
             return None;
@@ -119,7 +121,7 @@ impl Default for Toolbar {
 }
 
 impl Toolbar {
-    /// A toolbar for an empty cell.
+    /// Creates a toolbar that shows the default cell formatting.
     pub fn new() -> Toolbar {
         let toolbar = Toolbar(Rc::new(ToolbarInner {
             root: gtk::Box::builder()
@@ -198,7 +200,7 @@ impl Toolbar {
         &self.0.root
     }
 
-    /// The buttons next to the formula bar, which viewers can use too.
+    /// Returns the buttons next to the formula bar, which are also available to read-only users.
     pub fn formula_buttons(&self) -> &gtk::Box {
         &self.0.formula_buttons
     }
@@ -268,7 +270,7 @@ impl Toolbar {
 }
 
 impl ToolbarInner {
-    /// The event that clicking a button would report now.
+    /// Returns the event that a button would emit if it were clicked now.
     fn event(&self, id: &str) -> Option<ToolEvent> {
         let shown = self.shown.borrow();
         let number = |code| ToolEvent::Format(StyleChange::Number(code));

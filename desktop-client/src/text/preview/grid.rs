@@ -1,4 +1,4 @@
-//! Lays out a table as a grid. Each pipe is widened to fill the free space around it.
+//! Lays out a table as a grid. Each `|` delimiter is widened to fill the free space around it.
 //!
 //! A text view cannot wrap adjacent cells independently, so only one line of a wrapped cell is displayed as
 //! buffer text: the line with the caret, or the first line by default. The remaining lines are hidden and

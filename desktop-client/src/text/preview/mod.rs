@@ -23,7 +23,7 @@ use super::tables::position_in_cell;
 use super::tags::{TagStyle, Tags};
 use super::view::DocumentView;
 
-/// Lines styled above and below the viewport, so scrolling never reveals raw source.
+/// Number of lines to style above and below the viewport, so that scrolling never reveals unstyled Markdown.
 const MARGIN_LINES: i32 = 20;
 /// Minimum line height in pixels.
 const LINE_HEIGHT_MIN: i32 = 18;
@@ -243,7 +243,8 @@ impl Preview {
         self.styled.replace(Some(scene));
     }
 
-    /// Tags this character range. Returns the decorations the view must draw there.
+    /// Applies tags to the given character range. Returns the decorations that the view must draw in that
+    /// range.
     fn style(&self, scene: &ViewState, chars: Range<i32>) -> Vec<Decoration> {
         let passage = self.input.passage(&chars);
         let wanted = passage.bytes(&chars);
@@ -335,7 +336,7 @@ impl Styler<'_> {
         }
     }
 
-    /// Gives wrapped lines a hanging indent to the end of their monospaced prefix.
+    /// Applies a hanging indent so that wrapped lines align with the end of the line's monospaced prefix.
     fn hanging_indents<'s>(&mut self, near: impl Iterator<Item = &'s Span> + Clone) {
         let letter = self.measure(&"0".repeat(100), [(TagStyle::Fixed, 0..100)]);
         let hidden: Vec<_> =

@@ -1,7 +1,7 @@
 //! Prints a text document or exports it as PDF, using Pango and cairo. All lengths are in points.
 //!
 //! `strips` splits the text into horizontal strips that are one line tall. Each page is filled with as many
-//! strips as fit.
+//! strips as will fit.
 
 mod strips;
 
@@ -38,12 +38,12 @@ struct PrintJob {
     pages: Vec<usize>,
 }
 
-/// Returns true if an image file can be decoded here.
+/// Returns true if the image file can be decoded on this system.
 pub(crate) async fn can_draw(picture: Bytes) -> bool {
     gio::spawn_blocking(move || decode_image(&picture, [16, 16]).is_some()).await.unwrap_or(false)
 }
 
-/// Shows the print dialog and prints a document. Given a path, writes a PDF there instead.
+/// Shows the print dialog and prints a document. If a path is given, writes a PDF file to that path instead.
 pub(crate) async fn print(
     window: &gtk::Window,
     title: &str,
@@ -176,8 +176,8 @@ impl PrintJob {
     }
 }
 
-/// Returns the first strip of each page. Strips that must stay together move to the next page if they fit
-/// there.
+/// Returns the first strip of each page. Strips that must be kept together are moved to the next page,
+/// provided that they fit on one page.
 fn paginate(strips: &[Strip], height: f64) -> Vec<usize> {
     let (mut firsts, mut used, mut at) = (vec![0], 0.0, 0);
     for group in strips.split_inclusive(|strip| !strip.keeps_next) {

@@ -55,7 +55,7 @@ pub(super) enum StripElement {
     Fill(Area, f64),
     /// A link and its URL.
     Link(Area, Arc<str>),
-    /// An image and its address in the document.
+    /// An image and the URL that the document uses for it.
     Picture(Area, String),
 }
 
@@ -66,7 +66,7 @@ pub(super) struct Area {
     pub(super) height: f64,
 }
 
-/// Typesets a document's blocks for pages with this content area.
+/// Typesets a document's blocks to fit a given page content area.
 pub(super) struct Typesetter<'t> {
     pub(super) context: pango::Context,
     pub(super) text: &'t TextExport,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use encoding_rs::{Encoding, UTF_8};
 use spellbook::Dictionary;
 
-/// Maximum number of languages checked. Each takes a few megabytes.
+/// Maximum number of spell-check languages. Each dictionary uses a few megabytes of memory.
 const LANGUAGES_MAX: usize = 3;
 
 /// Maximum number of suggestions per word.

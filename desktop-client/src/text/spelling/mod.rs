@@ -58,7 +58,8 @@ pub(super) struct SpellChecker {
 }
 
 impl SpellChecker {
-    /// Checks a view's text while it is editable. The view must be in its scrolled window.
+    /// Enables spell checking for a view whenever it is editable. The view must already have been added to
+    /// its scrolled window.
     pub(super) fn bind(view: &DocumentView, input: &Rc<BufferBinding>) -> Rc<SpellChecker> {
         let spelling = Rc::new(SpellChecker {
             view: view.clone(),
@@ -99,7 +100,7 @@ impl SpellChecker {
         spelling
     }
 
-    /// Only Markdown and plain text are checked.
+    /// Enables or disables spell checking based on the title. Only Markdown and plain text are checked.
     pub(super) fn set_title(self: &Rc<Self>, title: &str) {
         let is_prose = rustidocs_markdown::is_markdown(title) || title.to_lowercase().ends_with(".txt");
         if self.is_prose.replace(is_prose) != is_prose {
@@ -238,7 +239,8 @@ fn personal_words() -> BTreeSet<String> {
     preferences::load::<String>(OWN_WORDS).unwrap_or_default().lines().map(str::to_lowercase).collect()
 }
 
-/// Searches the directories in Hunspell's `DICPATH` variable, or else the system ones.
+/// Loads dictionaries from the directories in Hunspell's `DICPATH` variable, falling back to the system
+/// directories.
 fn load() -> Dictionaries {
     let usual =
         [glib::user_data_dir()].into_iter().chain(glib::system_data_dirs()).map(|it| it.join("hunspell"));

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_prose_is_checked() {
+    fn only_prose_is_spell_checked() {
         for (text, due) in [
             ("# ¿Qué **tal**, _señor_? It’s well-known.", "Qué tal señor It’s well known"),
             ("see `teh code` and\n```\nmroe code\n```\nend", "see and end"),

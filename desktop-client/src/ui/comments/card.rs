@@ -192,7 +192,8 @@ impl Card {
     }
 }
 
-/// Builds the card for a command the service rejected, with everything the user wrote.
+/// Builds the card for a command that the service rejected. The card includes all the text that the user
+/// entered.
 pub(super) fn rejected_card(unsent: &PendingCommand, act: &IntentHandler) -> gtk::Box {
     let (card, buttons, action) = (column(), row(), &unsent.command.action);
     card.set_css_classes(&["card", "comment-card"]);
@@ -211,7 +212,8 @@ pub(super) fn rejected_card(unsent: &PendingCommand, act: &IntentHandler) -> gtk
     card
 }
 
-/// Guests choose their own names, which may match a member's.
+/// Returns the author's display name. Guests choose their own names, so a guest can have the same name as a
+/// member.
 fn display_name(author: &Author) -> String {
     match (&author.link, &author.name) {
         (Some(_), Some(name)) => tr!("{name} (guest)", name),

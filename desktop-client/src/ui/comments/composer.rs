@@ -1,5 +1,5 @@
-//! The editor inside a card for one comment, suggestion, reply or edit. Its text is kept until sent or
-//! canceled.
+//! The inline editor for writing a comment, suggestion or reply, or for editing a comment. The draft is kept
+//! until the user sends or discards it.
 
 use std::cell::Cell;
 use std::rc::{Rc, Weak};

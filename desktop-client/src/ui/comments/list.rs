@@ -13,7 +13,8 @@ use super::{CommentTarget, Intent, IntentHandler};
 use crate::i18n::tr;
 use crate::session::comments::PendingCommand;
 
-/// Number of threads shown initially and added by **Show More**. Each has many widgets.
+/// Number of threads shown initially and added by each click on **Show More**. The list is paginated because
+/// each thread needs many widgets.
 const PAGE: usize = 40;
 
 /// Distances to text lines are clamped to this many pixels, because GTK stores margins in 16 bits.
@@ -42,7 +43,8 @@ pub(super) struct ThreadListView {
     scrolled_for: Cell<Option<Layout>>,
     /// False until a commented line comes into view, so that the panel never opens blank.
     follows_lines: Cell<bool>,
-    /// The line of the card being written in. The card stays there if its text is deleted.
+    /// The line position of the card that the user is typing in. The card stays at this position if the
+    /// commented text is deleted.
     writing_line: Cell<Option<i32>>,
     act: IntentHandler,
 }

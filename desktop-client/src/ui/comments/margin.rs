@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cards_shift_around_active_card_without_overlapping() {
+    fn comment_cards_are_positioned_around_active_card_without_overlap() {
         let slots = [Some(10), Some(20), Some(30), Some(400), None].map(|line| Slot { line, height: 100 });
         assert_eq!(stack(&slots, None), [10, 110, 210, 400, 500]);
         assert_eq!(stack(&slots, Some(1)), [-80, 20, 120, 400, 500]);

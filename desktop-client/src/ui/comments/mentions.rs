@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mentions_complete_names_but_not_email_addresses() {
+    fn mention_autocomplete_triggers_for_names_but_not_email_addresses() {
         let names = ["Ana Souza", "Ben"].map(str::to_owned).into();
         let found = ["@", "Hi @sou", "@ana s", "me@b", "@Ben "].map(|it| completions(it, &names).join(","));
         assert_eq!(found, ["Ana Souza,Ben", "Ana Souza", "Ana Souza", "", ""]);

@@ -1,4 +1,4 @@
-//! The comments panel next to a page. The page plugs in as a [`CommentTarget`].
+//! The comments panel next to a document. Each editor integrates with it by implementing [`CommentTarget`].
 //!
 //! # Layout
 //!
@@ -72,7 +72,7 @@ pub trait CommentTarget {
     fn line_top(&self, _thread: &str, _within: &gtk::Widget) -> Option<i32> {
         None
     }
-    /// Returns the position for the Comment button in a widget, while selected text is visible.
+    /// Returns the position of the Comment button relative to a widget, if the selected text is visible.
     fn beside_selection(&self, _within: &gtk::Widget) -> Option<(f64, f64)> {
         None
     }
@@ -110,7 +110,7 @@ pub struct Comments {
     button: gtk::ToggleButton,
     count: gtk::Label,
     list: ThreadListView,
-    /// The Comment button beside selected text.
+    /// The Comment button shown next to the selected text.
     offer: gtk::Button,
     drafts: Drafts,
     store: RefCell<Option<Rc<CommentStore>>>,
@@ -228,7 +228,7 @@ impl Comments {
         &self.button
     }
 
-    /// Connects to a server under this user name. Discards the previous account's drafts.
+    /// Connects to a server with the given user name. Discards the previous account's drafts.
     pub fn connect(&self, store: CommentStore, name: &str) {
         self.store.replace(Some(Rc::new(store)));
         self.drafts.retain(|_| false);
@@ -289,7 +289,7 @@ impl Comments {
         }
     }
 
-    /// Notes that the document or the selection has changed.
+    /// Records that the document or the selection has changed.
     pub fn touch(self: &Rc<Self>) {
         let this = Rc::downgrade(self);
         let timer = glib::timeout_add_local_once(CALM, move || {
@@ -321,7 +321,7 @@ impl Comments {
         self.store.borrow().clone()
     }
 
-    /// Redraws, and fetches the member names if the user can view them.
+    /// Redraws the panel and fetches the member names if the user has permission to view them.
     fn refresh(self: &Rc<Self>) {
         self.draw();
         let has_team = self.open.borrow().as_ref().is_some_and(|open| open.status.access.team);
@@ -415,8 +415,8 @@ impl Comments {
         composer.focus();
     }
 
-    /// Returns the open document's threads, including unsent comments. A thread with a draft stays even if
-    /// another user deletes it.
+    /// Returns the open document's threads, including unsent comments. A thread that has a draft is included
+    /// even if another user has deleted it.
     fn threads(&self) -> Vec<Thread> {
         let (Some(open), Some(store)) = (&*self.open.borrow(), self.store()) else { return Vec::new() };
         let mut threads = open.threads.clone();

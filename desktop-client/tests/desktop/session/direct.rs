@@ -51,7 +51,7 @@ fn editing_works_without_the_service() {
 }
 
 #[test]
-fn deleting_closes_the_document_for_everyone() {
+fn deleting_a_document_closes_it_for_all_users() {
     let backend = Backend::with_nodes(3);
     let [mut ana, carl] = ["Ana", "Carl"].map(|user| connect(&backend, user, "sheet", "plan"));
     let mut ben = SessionClient::sheet(&backend, "Ben", "plan");
@@ -86,7 +86,7 @@ fn direct_edits_are_saved_across_service_restarts() {
 }
 
 #[test]
-fn hidden_document_keeps_unsaved_edits_when_deleted() {
+fn unsaved_edits_are_kept_when_a_background_document_is_deleted() {
     let mut backend = Backend::new();
     let mut ana = SessionClient::text(&backend, "Ana", "notes");
     let mut ben = connect(&backend, "Ben", "text", "notes");

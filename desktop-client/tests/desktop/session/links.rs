@@ -8,7 +8,7 @@ use super::SessionClient;
 use crate::backend::{Backend, SECRET};
 
 #[test]
-fn reader_receives_edits_but_cannot_write() {
+fn read_only_user_receives_edits_but_cannot_write() {
     let backend = Backend::with_links();
     let mut ana = SessionClient::open(
         &backend,

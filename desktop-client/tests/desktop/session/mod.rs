@@ -1,4 +1,4 @@
-//! The app's session against real servers, without a window.
+//! Tests the app's session layer against real servers, without opening a window.
 //!
 //! # Layout
 //!
@@ -45,7 +45,8 @@ struct ReportedState {
 }
 
 impl SessionClient {
-    /// Starts a session from the app's command line. All sessions of a user share a state directory.
+    /// Starts a session with the given command-line arguments. Sessions for the same user share a state
+    /// directory.
     pub(crate) fn open(backend: &Backend, user: &str, arguments: &[&str]) -> SessionClient {
         let flags = DesktopArgs::parse_from([&["rustidocs", "--name", user], arguments].concat());
         let options = command_line::options(flags, Defaults::default()).expect("valid arguments");

@@ -11,7 +11,7 @@ use crate::OFFLINE;
 use crate::backend::Backend;
 
 #[test]
-fn offline_edits_merge_when_the_service_is_back() {
+fn offline_edits_are_merged_when_the_service_recovers() {
     let mut backend = Backend::new();
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| SessionClient::text(&backend, user, "notes"));
     ana.wait_saved();
@@ -33,7 +33,7 @@ fn offline_edits_merge_when_the_service_is_back() {
 }
 
 #[test]
-fn hidden_document_catches_up_when_shown() {
+fn background_document_syncs_when_shown_again() {
     let backend = Backend::new();
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| SessionClient::text(&backend, user, "notes"));
     ana.wait_saved();
@@ -110,7 +110,7 @@ fn offline_text_is_not_merged_into_spreadsheet_with_same_id() {
 }
 
 #[test]
-fn cells_filled_offline_merge_after_a_restart() {
+fn offline_cell_edits_are_merged_after_a_restart() {
     let mut backend = Backend::new();
     let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| SessionClient::sheet(&backend, user, "plan"));
     ana.wait_saved();

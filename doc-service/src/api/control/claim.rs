@@ -3,14 +3,14 @@
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::Duration;
 
-/// Time to live of a claim.
+/// How long a claim lasts before it expires.
 const REMEMBERED: Duration = Duration::from_secs(10);
 
-/// Claims a request. Returns false if another service has claimed it.
+/// Claims a request. Returns false if another service instance has already claimed it.
 ///
 /// # Errors
 ///
-/// The cluster is unavailable.
+/// Fails if the cluster is unavailable.
 pub async fn claim(client: &Client, id: &str) -> Result<bool, ClientError> {
     let claim = Command::new("SET")
         .key(format!("docs:control:request:{id}"))

@@ -14,7 +14,7 @@ use crate::runtime::announce::publish;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, CatalogError, NewDocument, Search};
 
-/// Executes a request and publishes the reply, if this service claims it first.
+/// Executes a request and publishes the reply, provided that this instance is the first to claim the request.
 pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
     let service = replicas.service();
     let (id, reply, outcome) = match message {

@@ -3,8 +3,8 @@
 //! # Layout
 //!
 //! - [`request`]: the messages.
-//! - [`claim`]: decides which service replies.
-//! - [`handler`]: executes requests and replies.
+//! - [`claim`]: decides which service instance handles a request.
+//! - [`handler`]: executes requests and publishes the replies.
 
 pub mod claim;
 pub mod handler;
@@ -25,7 +25,7 @@ use crate::replica::Replicas;
 ///
 /// # Errors
 ///
-/// The cluster is unavailable.
+/// Fails if the cluster is unavailable.
 pub async fn subscribe(client: &Client) -> Result<Subscription, ClientError> {
     client.subscribe(CONTROL_CHANNEL).await
 }

@@ -92,7 +92,8 @@ pub enum Op {
         name: Option<String>,
         /// Locale for parsing numbers and dates.
         locale: Option<String>,
-        /// The `revision` from an earlier reply. Any edit since then makes the request fail.
+        /// The `revision` from an earlier reply. The request fails if the document has been edited since
+        /// then.
         if_match: Option<String>,
         /// Makes it safe to retry the request with a different `id`.
         idempotency_key: Option<String>,
@@ -113,12 +114,12 @@ pub enum ControlMessage {
         /// The reason the request is invalid.
         why: String,
     },
-    /// Another service deleted this document.
+    /// Another service instance deleted this document.
     Deleted(String),
     /// Another service changed this document's permissions. If no document is given, all documents may be
     /// affected.
     Links(Option<String>),
-    /// Another service added or removed a webhook.
+    /// Another service instance added or removed a webhook.
     Webhooks,
     /// A reply from a service, or a message that needs no reply.
     Nothing,

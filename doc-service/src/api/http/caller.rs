@@ -19,8 +19,8 @@ pub(super) const SESSION_COOKIE: &str = "rustidocs_session";
 /// The subprotocol that a browser requests alongside `token.TOKEN`, which keeps the token out of URLs.
 pub(super) const PROTOCOL: &str = "rustidocs";
 
-/// The caller's permissions. A handler with this extractor runs only if the token is valid or none is
-/// required. The connection then counts as authenticated.
+/// Extracts the caller's permissions. A handler that uses this extractor only runs if the token is valid or
+/// no token is required. The connection is then marked as authenticated.
 #[derive(Debug)]
 pub struct Caller(pub Claims);
 
@@ -91,7 +91,8 @@ pub(super) fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> 
     header_items(headers, COOKIE.as_str(), ';').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
 }
 
-/// Returns the items of all headers with this name. Other apps' cookies may be non-ASCII.
+/// Returns the list items from all headers with the given name. Cookies set by other apps may contain
+/// non-ASCII characters.
 fn header_items<'h>(
     headers: &'h HeaderMap,
     name: &str,

@@ -153,7 +153,7 @@ impl Watcher {
         }
     }
 
-    /// Checks the token. This happens before every notification.
+    /// Validates the token. Called before every notification.
     async fn authorize(&self) -> Result<Claims, CloseReason> {
         let auth = &self.replicas.service().auth;
         let claims = auth.authenticate(self.token.as_deref(), self.incoming.address()).await?;

@@ -1,10 +1,11 @@
-//! HTTP: documents, health, metrics and WebSocket upgrades.
+//! The HTTP API, which covers documents, health checks, metrics and WebSocket upgrades.
 //!
 //! # Layout
 //!
-//! - [`websocket`]: `/ws/{ID}`: upgrades a request to a WebSocket that joins a room. [`sheets`]:
-//!   `/sheets/{ID}`: the same for spreadsheets in the browser. `/hocuspocus`: for HocuspocusProvider.
-//! - `changes`: `/changes`: notifications for the apps.
+//! - [`websocket`]: `/ws/{ID}` upgrades a request to a WebSocket that joins a room, and `/hocuspocus` serves
+//!   HocuspocusProvider clients. [`sheets`]: `/sheets/{ID}` is the WebSocket endpoint for spreadsheets in the
+//!   web app.
+//! - `changes`: `/changes`, which sends change notifications to the desktop and web apps.
 //! - [`web_app`]: `/`, `/d/{ID}`: the web app.
 //! - [`documents`]: documents and their content. [`team`]: users and permissions.
 //! - [`operations`]: health, metrics, webhooks and the API description.
@@ -136,7 +137,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn missing_body_times_out() {
+    async fn request_times_out_if_body_never_arrives() {
         let layer = middleware::from_fn_with_state(Duration::from_millis(5), enforce_timeout);
         let router = Router::new().route("/", post(|_: Bytes| async {})).layer(layer);
         let body = Body::from_stream(futures_util::stream::pending::<Result<Bytes, std::io::Error>>());

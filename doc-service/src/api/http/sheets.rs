@@ -39,7 +39,7 @@ pub struct TokenQuery {
 ///
 /// # Errors
 ///
-/// The request is malformed or is not a WebSocket upgrade.
+/// Fails if the request is malformed or is not a WebSocket upgrade.
 pub async fn upgrade(
     Extension(replicas): Extension<Arc<Replicas>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,

@@ -1,8 +1,8 @@
 //! `/`, `/d/{ID}`, `/assets/{NAME}` and `/service-worker.js`: the web app. Its source is in
 //! `doc-service/web/`.
 //!
-//! The web app can only load and run files from this service, and show images that it generates (`blob:`). It
-//! makes no third-party requests.
+//! The web app is only allowed to load and run files from this service and to display images that it
+//! generates itself (`blob:`). It makes no third-party requests.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -55,7 +55,7 @@ const GUARDS: [(HeaderName, HeaderValue); 4] = [
     (X_FRAME_OPTIONS, HeaderValue::from_static("DENY")),
 ];
 
-/// Serves the web app, which determines the document from its URL.
+/// Serves the web app. The app reads the URL to determine which document to open.
 pub async fn page(State(service): State<Arc<Service>>, uri: Uri, headers: HeaderMap) -> Response {
     let Some(page) = files::PAGE else {
         return substitute_urls(NOT_BUILT, &headers, service.is_encrypted).into_response();
@@ -76,7 +76,7 @@ fn relative_root(path: &str) -> String {
 ///
 /// # Errors
 ///
-/// There is no such file.
+/// Fails if there is no such file.
 pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Response, HttpError> {
     let file = files::FILES.iter().find(|file| file.name == name);
     file.map(|file| file.respond(&headers)).ok_or_else(|| HttpError::not_found("file not found"))
@@ -86,7 +86,7 @@ pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Respo
 ///
 /// # Errors
 ///
-/// The service was built without the web app.
+/// Fails if the service was built without the web app.
 pub async fn licenses(_: super::EmptyQuery, headers: HeaderMap) -> Result<Response, HttpError> {
     serve_unversioned("licences-", &headers)
 }
@@ -96,7 +96,7 @@ pub async fn licenses(_: super::EmptyQuery, headers: HeaderMap) -> Result<Respon
 ///
 /// # Errors
 ///
-/// The service was built without the web app.
+/// Fails if the service was built without the web app.
 pub async fn service_worker(headers: HeaderMap) -> Result<Response, HttpError> {
     let mut answer = serve_unversioned("service-worker-", &headers)?;
     let policy = HeaderValue::from_static("default-src 'none'; connect-src 'self'; frame-ancestors 'none'");
@@ -104,7 +104,8 @@ pub async fn service_worker(headers: HeaderMap) -> Result<Response, HttpError> {
     Ok(answer)
 }
 
-/// Serves the file with this name prefix, for URLs that are stable across versions.
+/// Serves the file whose name starts with the given prefix. Used for URLs that must not change between
+/// versions.
 fn serve_unversioned(stem: &str, headers: &HeaderMap) -> Result<Response, HttpError> {
     let file = files::FILES.iter().find(|file| file.name.starts_with(stem));
     let mut answer =
@@ -205,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn asset_paths_resolve_from_any_depth() {
+    fn asset_paths_resolve_at_any_url_depth() {
         assert_eq!(
             ["/", "/d/notes", "/d/a/b", "/d/a%2F%2Fb"].map(relative_root),
             ["", "../", "../../", "../"]

@@ -54,7 +54,7 @@ pub struct JoinQuery {
 ///
 /// # Errors
 ///
-/// The request is malformed or is not a WebSocket upgrade.
+/// Fails if the request is malformed or is not a WebSocket upgrade.
 pub async fn upgrade(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
@@ -92,7 +92,7 @@ pub async fn upgrade(
 ///
 /// # Errors
 ///
-/// The request is malformed or is not a WebSocket upgrade.
+/// Fails if the request is malformed or is not a WebSocket upgrade.
 pub async fn hocuspocus(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,
@@ -110,7 +110,8 @@ pub async fn hocuspocus(
     }))
 }
 
-/// Handles WebSocket clients that reach an HTTP endpoint because their URL lacks `/ws` or a document name.
+/// Handles WebSocket clients that reach an HTTP endpoint because their URL is missing `/ws` or a document
+/// name.
 pub async fn catch_misdirected(
     service: State<Arc<Service>>,
     incoming: Extension<Arc<InboundLimiter>>,
@@ -128,7 +129,7 @@ pub async fn catch_misdirected(
 ///
 /// # Errors
 ///
-/// 404 if the request is not a WebSocket upgrade.
+/// Fails with 404 if the request is not a WebSocket upgrade.
 pub async fn fallback(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<InboundLimiter>>,

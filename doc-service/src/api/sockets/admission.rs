@@ -1,9 +1,9 @@
 //! Admission control for connections.
 //!
-//! Every connection starts unauthenticated and is admitted once it authenticates. Unauthenticated slots are
-//! limited. When they are full, a new connection is not rejected, since it may have a token. Instead, the
-//! address with the most unauthenticated connections has its oldest one evicted. Admitted connections are
-//! never evicted.
+//! Every connection starts out unauthenticated and is admitted once it authenticates. The number of
+//! unauthenticated connections is limited. When the limit is reached, a new connection is still accepted,
+//! since it may have a token. To make room, the service evicts the oldest unauthenticated connection from the
+//! address that has the most of them. Admitted connections are never evicted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
@@ -137,7 +137,8 @@ impl State {
 }
 
 impl Ticket {
-    /// Admits an authenticated connection. It counts against the first user who uses it.
+    /// Admits an authenticated connection. The connection counts toward the limit of the first user to
+    /// authenticate on it.
     ///
     /// # Errors
     /// Fails if the connection was already evicted, or if no slot is free, in which case it stays
@@ -204,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn flood_from_one_network_evicts_only_its_own_connections() {
+    fn connection_flood_evicts_only_connections_from_the_same_network() {
         let admission = admission();
         let arrive = |peer: &str| admission.register(peer.parse().unwrap()).0;
         let (slow, admitted) = (arrive("192.0.2.1"), arrive("2001:db8::1"));
@@ -219,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn one_user_cannot_take_all_slots() {
+    fn one_user_cannot_exhaust_the_connection_limit() {
         let admission = admission();
         let admit = |holder: &str| {
             let (ticket, _) = admission.register([127, 0, 0, 1].into());

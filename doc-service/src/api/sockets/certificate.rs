@@ -1,5 +1,5 @@
-//! The service's certificate for HTTPS and secure WebSockets. It is reloaded without a restart: open
-//! connections continue, and new ones use the new certificate.
+//! The TLS certificate for HTTPS and secure WebSockets. It can be reloaded without a restart. Existing
+//! connections are unaffected, and new connections use the new certificate.
 
 use std::io;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::config::CertificateFiles;
 /// The only protocol that the service speaks over TLS.
 const PROTOCOLS: &[&str] = &["http/1.1"];
 
-/// A certificate in use.
+/// The currently loaded certificate.
 #[derive(Debug)]
 pub struct Certificate {
     files: CertificateFiles,
@@ -26,10 +26,10 @@ pub struct Certificate {
 }
 
 impl Certificate {
-    /// Reads the files.
+    /// Loads the certificate and key files.
     ///
     /// # Errors
-    /// The certificate or key file is unreadable or invalid.
+    /// Fails if the certificate or key file is unreadable or invalid.
     pub fn read(files: CertificateFiles) -> Result<Certificate, PemError> {
         let identity = Identity::read(&files.certificate, &files.key)?;
         let tls = server(&identity)?;
@@ -39,7 +39,7 @@ impl Certificate {
     /// Performs the TLS handshake with a client.
     ///
     /// # Errors
-    /// The client does not speak TLS, rejects the certificate, or times out.
+    /// Fails if the client does not speak TLS, rejects the certificate, or times out.
     pub async fn accept_tls(&self, socket: TcpStream) -> io::Result<TcpStream> {
         let mut socket = socket.with_server_tls(&self.present.read().1.clone())?;
         timeout(Duration::from_millis(TLS_HANDSHAKE_MS_MAX), socket.handshake()).await??;
@@ -66,7 +66,7 @@ impl Certificate {
         }
     }
 
-    /// Reads the files. Returns true if they have changed.
+    /// Reloads the certificate and key files. Returns true if they have changed.
     fn reload(&self) -> Result<bool, PemError> {
         let identity = Identity::read(&self.files.certificate, &self.files.key)?;
         if identity == self.present.read().0 {

@@ -3,9 +3,10 @@
 //! The state machine checks the size, format, permissions and rate of all client input. Rooms therefore only
 //! receive valid requests, and validating one client's input does not delay other clients.
 //!
-//! A rejected edit closes the connection, because the client's later edits depend on it and would reach no
-//! one. Other rejected messages, such as awareness updates or unknown types, are just dropped. The client is
-//! notified once, with a message that y-websocket logs to the console.
+//! Rejecting an edit closes the connection, because the client's later edits depend on the rejected edit and
+//! could not be applied by other clients. Other rejected messages, such as awareness updates or unknown
+//! message types, are simply dropped. The client is notified once, with a message that y-websocket logs to
+//! the console.
 
 use bytes::Bytes;
 use rustidocs_document::validate;
@@ -97,7 +98,7 @@ impl ConnectionState {
         self.permissions = permissions;
     }
 
-    /// Changes the user's identity after a new token.
+    /// Updates the user's identity after the client sends a new token.
     pub fn set_identity(&mut self, identity: Option<Identity>) {
         self.identity = identity;
     }
@@ -303,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_and_read_only_updates_are_dropped() {
+    fn empty_updates_and_updates_from_read_only_clients_are_dropped() {
         assert_eq!(outputs(Permissions { write: false }, &Message::SyncStep2(&[0, 0]).encode()), []);
         assert_eq!(outputs(Permissions { write: false }, &Message::Update(&[0, 0]).encode()), []);
         // The room decides whether a reply contains anything new.
@@ -318,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_message_closes_with_reason() {
+    fn invalid_message_closes_the_connection_with_a_reason() {
         for bad in [&[][..], &[0, 2], &[0, 2, 5, 1], &[0, 2, 3, 255, 255, 255], &[0, 0, 1, 9]] {
             let outputs = outputs(WRITER, bad);
             assert!(matches!(outputs[..], [Output::Close(CloseReason::Refused(_))]), "{bad:?}: {outputs:?}");

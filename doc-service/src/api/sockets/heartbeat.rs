@@ -19,7 +19,7 @@ pub enum HeartbeatMode {
 }
 
 impl HeartbeatMode {
-    /// Converts the client's flag.
+    /// Creates the mode from the client's query flag.
     pub fn from_flag(is_wanted: bool) -> HeartbeatMode {
         if is_wanted { HeartbeatMode::Wanted } else { HeartbeatMode::Unwanted }
     }
@@ -44,10 +44,10 @@ impl HeartbeatMode {
         }
     }
 
-    /// Writes a message, in chunks if it is large. The caller flushes.
+    /// Writes a message, splitting it into chunks if it is large. The caller is responsible for flushing.
     ///
     /// # Errors
-    /// The connection has closed.
+    /// Fails if the connection has closed.
     pub async fn feed(
         self,
         sink: &mut SplitSink<WebSocket, Message>,

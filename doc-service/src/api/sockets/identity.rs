@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn unparsable_state_cannot_smuggle_a_name() {
+    fn unparsable_awareness_state_cannot_spoof_a_name() {
         let deep = format!(r#"{{"x":{}{},"user":{{"name":"Boss"}}}}"#, "[".repeat(200), "]".repeat(200));
         assert_eq!(rewritten_state(&deep, Some("Ben"), None), r#"{"user":{"name":"Ben"}}"#);
     }

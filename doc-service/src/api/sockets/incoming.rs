@@ -1,10 +1,10 @@
 //! Counts and limits a connection's incoming bytes. The count shows that a client is alive while it sends a
 //! large message. The limit is needed because messages are buffered until complete.
 //!
-//! An unauthenticated WebSocket can send [`STRANGER_BYTES_MAX`] in total. Once authenticated, messages up to
-//! [`LONG_MESSAGE_BYTES_MIN`] are read immediately. Larger ones require write access, and acquire one of
-//! [`LONG_MESSAGES_MAX`] permits before the rest is read. The permit is held until the message is handled,
-//! and revoked if it arrives too slowly.
+//! An unauthenticated WebSocket can send [`STRANGER_BYTES_MAX`] in total. After authentication, messages up
+//! to [`LONG_MESSAGE_BYTES_MIN`] are read immediately. A larger message requires write access and must
+//! acquire one of [`LONG_MESSAGES_MAX`] permits before the rest of it is read. The permit is held until the
+//! message has been handled, and is revoked if the message arrives too slowly.
 
 use std::io;
 use std::net::IpAddr;
@@ -30,13 +30,14 @@ use crate::runtime::outbox::CloseReason;
 /// maximum-size message takes at one megabit per second.
 const PERMIT_TIME_MAX: Duration = Duration::from_secs(600);
 
-/// How far a large message can lag behind [`LONG_MESSAGE_BYTES_PER_SECOND_MIN`].
+/// How far the transfer of a large message can fall behind the minimum rate,
+/// [`LONG_MESSAGE_BYTES_PER_SECOND_MIN`].
 const PACE_SLACK: Duration = Duration::from_secs(5);
 
 /// Frame header size of a client ping or pong, in bytes.
 const CONTROL_HEADER_BYTES: usize = 6;
 
-/// Marks a connection that still speaks HTTP, which has its own limits.
+/// Sentinel for a connection that has not been upgraded to a WebSocket. Plain HTTP has its own limits.
 const NO_MESSAGES: u64 = u64::MAX;
 
 /// Creates the permit pool for large messages.
@@ -114,8 +115,8 @@ impl InboundLimiter {
         *self.behind.lock() = address;
     }
 
-    /// Returns the current request's source. Forwarded addresses can be spoofed, so the peer is always
-    /// included.
+    /// Returns the source address of the current request. Forwarded addresses can be spoofed, so the peer
+    /// address is always included.
     pub fn address(&self) -> String {
         let peer = self.peer.to_canonical();
         self.behind.lock().map_or_else(|| peer.to_string(), |behind| format!("{behind} via {peer}"))
@@ -124,7 +125,7 @@ impl InboundLimiter {
     /// Admits a connection with a valid token.
     ///
     /// # Errors
-    /// No slot is available.
+    /// Fails if no slot is available.
     pub fn admit(&self, claims: &Claims) -> Result<(), CloseReason> {
         self.ticket.admit(claims.holder())
     }
@@ -146,7 +147,7 @@ impl InboundLimiter {
     /// Admits a WebSocket that is authorized for a document.
     ///
     /// # Errors
-    /// No slot is available.
+    /// Fails if no slot is available.
     pub fn admit_websocket(&self, authorization: &Authorization) -> Result<(), CloseReason> {
         self.add_grant(DocumentGrant {
             holder: authorization.claims().holder(),
@@ -178,7 +179,8 @@ impl InboundLimiter {
         self.handled.store(self.received.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
-    /// Marks a ping or pong with this payload size as handled. It may arrive mid-message.
+    /// Marks a ping or pong with the given payload size as handled. Control frames can arrive in the middle
+    /// of a message.
     pub fn mark_control_handled(&self, bytes: usize) {
         self.handled.fetch_add((CONTROL_HEADER_BYTES + bytes) as u64, Ordering::Relaxed);
     }
@@ -332,7 +334,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn stalled_message_loses_its_permit() {
+    async fn permit_is_released_when_a_message_stalls() {
         let mut slow = Client::new(&large_message_permits(), "ana");
         // A ping in the middle of a message does not complete it.
         slow.incoming.mark_control_handled(4);
@@ -355,7 +357,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn only_writers_can_hold_permits() {
+    fn only_clients_with_write_access_can_acquire_permits() {
         let places = PermitPool::new(1, 1);
         let mut ana = Client::new(&places, "ana");
         assert_eq!(ana.receive(LONG_MESSAGE_BYTES_MIN + 1), Ok(true));
@@ -365,7 +367,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn unauthenticated_client_has_small_byte_budget() {
+    fn unauthenticated_client_has_a_low_byte_limit() {
         let (stranger, mut state) = (unauthenticated(), PermitState::None);
         assert_eq!(
             receive(&stranger, &mut state, 100 * LONG_MESSAGE_BYTES_MIN),

@@ -4,7 +4,8 @@
 //! as the close frame or error response. The service therefore reads and discards incoming bytes for a while,
 //! as HTTP servers do ("lingering close").
 //!
-//! A client that never reads pins a response in memory and occupies a connection, so it is eventually closed.
+//! A client that never reads would keep a response in memory and tie up a connection, so it is eventually
+//! disconnected.
 
 use std::future::Future;
 use std::io;
@@ -29,7 +30,8 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 /// Size of the discard buffer.
 const WASTE_BYTES: usize = 16 * 1024;
 
-/// A socket that lingers on drop, keeping its slot until done.
+/// A socket that performs a lingering close when dropped. It keeps its connection slot until the close
+/// completes.
 pub(super) struct LingeringSocket {
     stream: Option<TcpStream>,
     incoming: Arc<InboundLimiter>,

@@ -1,5 +1,5 @@
-//! Accepts sockets and serves HTTP on them. Limits the connection count, and the read time and size of
-//! request headers.
+//! Accepts connections and serves HTTP. Enforces a connection limit, as well as a timeout and a size limit
+//! for request headers.
 
 use std::io;
 use std::net::SocketAddr;
@@ -22,7 +22,8 @@ use crate::runtime::log::UnauthenticatedLog;
 /// Timeout for reading request headers.
 const HEAD_DEADLINE: Duration = Duration::from_secs(10);
 
-/// Delay after a failed accept. The process is out of file descriptors until other connections close.
+/// Delay after a failed accept. If the process has run out of file descriptors, it has to wait for other
+/// connections to close.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Serves connections until dropped, over TLS if there is a certificate. `files` is the process's open file

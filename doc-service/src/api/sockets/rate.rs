@@ -1,9 +1,10 @@
-//! Per-client rate limiting. The token bucket returns a delay, so a burst does not close the connection.
+//! Per-client rate limiting with a token bucket. A client that exceeds the limit is throttled rather than
+//! disconnected.
 
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{CLIENT_MESSAGES_BURST_MAX, CLIENT_MESSAGES_PER_SECOND_MAX};
 
-/// Number of messages the client can send now. Refills over time.
+/// A token bucket that tracks how many messages the client can currently send. It refills over time.
 #[derive(Debug)]
 pub struct RateLimiter {
     per_second: f64,
@@ -24,7 +25,7 @@ impl RateLimiter {
         RateLimiter { per_second, burst, tokens: burst, filled_at: now }
     }
 
-    /// Takes the token for one message. If the bucket is empty, returns the time to wait before the next
+    /// Consumes one token for a message. If the bucket is empty, returns the time to wait before the next
     /// read.
     pub fn take(&mut self, now: Instant) -> Option<Duration> {
         let since = now.saturating_duration_since(self.filled_at).as_secs_f64();

@@ -38,9 +38,9 @@ const STAY_MIN: Duration = Duration::from_secs(2);
 /// Optional messages that only some clients understand. Enabled through query parameters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProtocolExtensions {
-    /// `?saved=1`: which edits are *saved*.
+    /// `?saved=1`: reports which edits are *saved*.
     pub saved: bool,
-    /// `?access=1`: the client's access, sent first and on every change.
+    /// `?access=1`: reports the client's access level on connect and whenever it changes.
     pub access: bool,
     /// `?pulse=1`: heartbeats.
     pub pulse: HeartbeatMode,
@@ -49,7 +49,7 @@ pub struct ProtocolExtensions {
 /// Authorizes a WebSocket for a document and marks the connection as authenticated.
 ///
 /// # Errors
-/// Permission is denied, or no slot is available.
+/// Fails if permission is denied, or no slot is available.
 pub async fn authorize(
     service: &Service,
     incoming: &InboundLimiter,
@@ -248,9 +248,9 @@ async fn read(
     }
 }
 
-/// Waits for the room to answer a query. Returns the elapsed time, or `None` if the room has closed. Many
-/// clients may query a large document at once, and this client would time out if it received nothing in the
-/// meantime.
+/// Waits for the room to respond to a query. Returns the elapsed time, or `None` if the room has closed.
+/// Sends keepalives in the meantime so that the client does not time out when many clients query a large
+/// document at once.
 async fn query_room(member: &Membership, question: RoomQuery, outbox: &Outbox) -> Option<Duration> {
     let mut asked = pin!(member.query(question));
     loop {

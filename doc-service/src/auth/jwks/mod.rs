@@ -36,9 +36,9 @@ const READ_DEADLINE: Duration = Duration::from_secs(5);
 pub struct JwksSettings {
     /// The file or URL.
     pub source: JwksSource,
-    /// The `aud` claim must contain this.
+    /// The value that the `aud` claim must contain.
     pub audience: String,
-    /// The `iss` claim must equal this.
+    /// The required value of the `iss` claim.
     pub issuer: Option<String>,
 }
 
@@ -46,7 +46,7 @@ pub struct JwksSettings {
 #[derive(Debug)]
 pub(super) struct Jwks {
     pub(super) settings: JwksSettings,
-    /// Notifies after every refresh, even a failed one.
+    /// The current keys. Watchers are notified after every refresh, even if it fails.
     keys: watch::Sender<Vec<NamedKey>>,
     wanted: Notify,
 }

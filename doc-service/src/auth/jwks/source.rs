@@ -21,7 +21,7 @@ use crate::runtime::fetch::{Failure, FetchResponse, fetch, host};
 pub enum JwksSource {
     /// A file.
     File(PathBuf),
-    /// An `https` URL, or a local `http` one.
+    /// An `https` URL, or an `http` URL on the local machine.
     Url(Url),
 }
 

@@ -52,7 +52,7 @@ fn http_response(status: &str, body: &str) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn refresh_is_rate_limited_and_keeps_keys_on_failure() {
+async fn key_refresh_is_rate_limited_and_keeps_old_keys_on_failure() {
     let folder = TestDir::new("jwks");
     let path = folder.path().join("keys.json");
     publish(&path, &[jwk("old")]);

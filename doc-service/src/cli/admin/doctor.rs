@@ -206,7 +206,8 @@ async fn check_clock(client: &ClientConfig, nodes: &[NodeStatus]) -> Finding {
     Good("all node clocks are in sync with this machine's clock".into())
 }
 
-/// Mimics the web app: one request and one WebSocket, both from the URL's origin.
+/// Checks the proxy by sending an HTTP request and opening a WebSocket from the URL's origin, as the web app
+/// would.
 async fn check_proxy(url: &Url) -> Finding {
     let ask = async |path: &str, headers: &[(&str, &str)]| {
         let head = Request::builder().header("origin", url.origin().ascii_serialization());
@@ -250,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn certificate_check_warns_near_expiry() {
+    fn warns_when_certificate_is_about_to_expire() {
         for year in [2040, 2060] {
             let (folder, key) = (TestDir::new("doctor"), KeyPair::generate().unwrap());
             let mut params = CertificateParams::new(["docs.example".to_owned()]).unwrap();

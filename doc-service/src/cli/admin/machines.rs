@@ -15,17 +15,17 @@ use crate::runtime::fetch::Failure;
 /// Cluster polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// `leave` gives up if no slot moves for this long. Must be enough to copy a whole shard.
+/// `leave` gives up if no slot is migrated within this time. It must be long enough to copy a whole shard.
 const PROGRESS_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// Timeout for all nodes to forget a machine, once its replicas have taken over or detached.
 const FORGET_MAX: Duration = Duration::from_secs(15);
 
-/// Maximum number of machines in an invitation. One live machine is enough.
+/// Maximum number of machines listed in an invitation. Only one of them needs to be reachable.
 const SEEDS_MAX: usize = 3;
 
-/// Key of the set of nodes that were removed as dead. If one of them is actually alive, it uses this set to
-/// detect its removal.
+/// Key of the set that lists the nodes removed because they were presumed dead. A node that is actually still
+/// running uses this set to detect that it was removed.
 const REMOVED_KEY: &str = "docs:removed-nodes";
 
 /// The `replica-priority` of a node that is not leaving the cluster. This is the redis.conf default.

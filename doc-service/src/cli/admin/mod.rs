@@ -17,7 +17,7 @@ use crate::runtime::fetch::Failure;
 ///
 /// # Errors
 ///
-/// The task failed or found a problem. The error is a one-sentence terminal message.
+/// Returns a one-sentence message for the terminal if the task fails or finds a problem.
 pub fn run(task: AdminTask) -> Result<(), Failure> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         match task {

@@ -11,7 +11,7 @@
 //!
 //! # Layout
 //!
-//! - `save`: writes an archive. `restore`: restores it.
+//! - `save`: writes an archive. `restore`: restores data from an archive.
 
 mod restore;
 mod save;
@@ -41,9 +41,9 @@ const VERSION: u32 = 1;
 /// A backup or restore operation.
 #[derive(Debug)]
 pub enum BackupTask {
-    /// Writes this file.
+    /// Writes a backup to the given file.
     Backup(PathBuf),
-    /// Restores everything in this file, or one document.
+    /// Restores either the whole archive or a single document from it.
     Restore(PathBuf, Option<DocumentId>),
 }
 
@@ -68,7 +68,7 @@ struct ArchivedDocument {
     comments: Option<String>,
 }
 
-/// Counts failed items. The rest are still processed.
+/// Counts the items that failed. A failure does not stop the remaining items from being processed.
 #[derive(Debug, Default)]
 struct ErrorCount(usize);
 
@@ -77,7 +77,7 @@ impl BackupTask {
     ///
     /// # Errors
     ///
-    /// The directory to back up has no documents, or the archive to restore is missing.
+    /// Fails if the directory to back up has no documents, or the archive to restore is missing.
     pub fn check_data_dir(&self, data: &Path) -> Result<(), Failure> {
         let needed = match self {
             BackupTask::Backup(_) => &data.join("cluster"),
@@ -90,7 +90,7 @@ impl BackupTask {
     ///
     /// # Errors
     ///
-    /// The archive cannot be written or read, the cluster fails, or something was skipped.
+    /// Fails if the archive cannot be written or read, a cluster error occurs, or any item is skipped.
     pub async fn run(&self, service: &Arc<Service>, data: Option<&Path>) -> Result<(), Failure> {
         let mut faults = ErrorCount::default();
         if service.history.is_none() {

@@ -36,7 +36,8 @@ struct Archive {
     names: BTreeSet<String>,
 }
 
-/// The file is only renamed into place once complete, so an older archive survives until then.
+/// Writes the archive. The file is only renamed into place once it is complete, so an existing archive stays
+/// intact until then.
 pub(super) async fn save(
     service: &Service,
     file: &Path,
@@ -100,7 +101,7 @@ fn audit_cursor(audit: &[AuditEntry]) -> Option<LogId> {
     audit.last()?.id.parse().ok()
 }
 
-/// Finds the documents in all workspaces, including ones never saved.
+/// Finds the documents in all workspaces, including documents that have never been saved.
 async fn ids(service: &Service, faults: &mut ErrorCount) -> Result<BTreeSet<DocumentId>, Failure> {
     // The scan may miss a document whose slot is migrating, so also read the catalog.
     let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await;
@@ -112,7 +113,7 @@ async fn ids(service: &Service, faults: &mut ErrorCount) -> Result<BTreeSet<Docu
     Ok(scanned.into_iter().chain(listed?).collect())
 }
 
-/// Returns a document, and its files for the archive.
+/// Returns a document along with the files to add to the archive.
 async fn document(
     service: &Service,
     id: &DocumentId,

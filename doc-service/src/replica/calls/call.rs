@@ -76,7 +76,7 @@ pub enum ReadOp {
     Charts(String),
     /// The chart with this id, as SVG in a JSON string. The flag selects dark mode.
     Chart(String, bool),
-    /// The whole document, in the first supported format. Only CSV and TSV take a sheet.
+    /// The whole document, in the first supported format. A sheet can only be specified for CSV and TSV.
     Content(Vec<Format>, Option<String>),
     /// A comment anchor for a text quote or a cell address.
     Anchor(String),
@@ -89,11 +89,11 @@ pub enum ReadOp {
 pub enum WriteOp {
     /// Enters values at an address. The JSON has `values`, and optionally `raw`.
     Values(String, Value),
-    /// Appends rows. The JSON may have a `sheet` too.
+    /// Appends rows. The JSON can also include a `sheet` field.
     Rows(Value),
     /// Runs editor commands: a list, or `{"commands": list}`.
     Commands(Value),
-    /// Replaces the content. Only CSV and TSV take a sheet.
+    /// Replaces the content. A sheet can only be specified for CSV and TSV.
     Content(Format, Bytes, Option<String>),
     /// Restores the content of an earlier document state.
     Restore(Bytes),
@@ -174,7 +174,7 @@ impl ApiCall {
     ///
     /// # Errors
     ///
-    /// The [locale] is unknown.
+    /// Fails if the [locale] is unknown.
     pub fn new(claims: &Claims, locale_name: Option<&str>, task: ApiTask) -> Result<ApiCall, Problem> {
         let (author, holder, locale) = (claims.author(), claims.holder(), locale(locale_name)?);
         Ok(ApiCall { task, options: CallOptions { author, holder, locale, ..CallOptions::default() } })
@@ -184,7 +184,7 @@ impl ApiCall {
     ///
     /// # Errors
     ///
-    /// The locale is unknown, or the key is invalid.
+    /// Fails if the locale is unknown, or the key is invalid.
     pub fn from_commands(
         claims: &Claims,
         commands: Value,
@@ -203,7 +203,8 @@ impl ApiCall {
 }
 
 impl CallOptions {
-    /// Returns how numbers and dates are typed and displayed. Dates default to the current year in UTC.
+    /// Returns the settings for parsing and formatting numbers and dates. Dates without a year default to the
+    /// current year in UTC.
     pub(super) fn input_context(&self) -> InputContext {
         let now =
             humantime::format_rfc3339(std::time::UNIX_EPOCH + Duration::from_millis(now_ms())).to_string();
@@ -224,7 +225,7 @@ impl Idempotency {
     ///
     /// # Errors
     ///
-    /// The key is empty, or too long.
+    /// Fails if the key is empty, or too long.
     pub fn new(key: &str, request: &[&[u8]]) -> Result<Idempotency, Problem> {
         if !(1..=IDEMPOTENCY_KEY_BYTES_MAX).contains(&key.len()) {
             return Err(Problem::invalid(format!(
@@ -251,11 +252,11 @@ impl CallResponse {
     }
 }
 
-/// Parses the `locale` parameter. Defaults to US numbers and dates.
+/// Parses the `locale` parameter. Defaults to US number and date formats.
 ///
 /// # Errors
 ///
-/// The locale is unknown. There is no fallback locale, because it could misinterpret dates such as
+/// Fails if the locale is unknown. There is no fallback locale, because it could misinterpret dates such as
 /// 03/04/2026.
 pub fn locale(name: Option<&str>) -> Result<Locale, Problem> {
     let unknown = || Problem::invalid("unknown locale: specify a language and country, such as de_DE");
@@ -278,7 +279,7 @@ impl Problem {
         Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", message)
     }
 
-    /// 503: nothing was done, and the same request may succeed later.
+    /// 503: the request had no effect and may succeed if retried later.
     pub fn busy(message: impl ToString) -> Problem {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", message)
     }

@@ -33,7 +33,7 @@ use crate::store::history::versions::{Marker, RevertedEdits};
 ///
 /// # Errors
 ///
-/// The document or version does not exist, or cannot be loaded right now.
+/// Fails if the document or version does not exist, or cannot be loaded right now.
 pub async fn changes(
     service: &Service,
     claims: &Claims,
@@ -87,8 +87,8 @@ pub async fn changes(
 ///
 /// # Errors
 ///
-/// The document does not exist or cannot be loaded right now, or other users' edits depend on a sort that
-/// this author performed.
+/// Fails if the document does not exist or cannot be loaded right now, or other users' edits depend on a sort
+/// that this author performed.
 pub async fn revert(
     service: &Service,
     claims: &Claims,

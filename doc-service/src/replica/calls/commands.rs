@@ -1,7 +1,7 @@
 //! Parses commands from JSON and identifies the invalid field.
 //!
 //! Serde buffers tagged and flattened types, so it neither tracks error paths nor rejects unknown fields.
-//! This module finds both by trial and error.
+//! This module locates invalid and unknown fields by trial and error.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -54,7 +54,7 @@ pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, P
     }
 }
 
-/// Rejects an unknown field. It may be a typo for one that matters, such as `sheet`.
+/// Rejects an unknown field, since it could be a misspelling of an important field such as `sheet`.
 pub(super) fn unknown_field(name: &str) -> Problem {
     Problem::invalid(format!("unknown field `{name}`")).within(&pointer(name))
 }

@@ -42,7 +42,8 @@ impl CommentContext<'_> {
     ///
     /// # Errors
     ///
-    /// The document does not exist or cannot be loaded right now, or the cluster request fails.
+    /// Returns an error if the document does not exist or cannot be loaded right now, or the cluster request
+    /// fails.
     pub async fn list(
         self,
         known: Option<&str>,
@@ -76,7 +77,7 @@ impl CommentContext<'_> {
     ///
     /// # Errors
     ///
-    /// The command is malformed or rejected, or the cluster request fails.
+    /// Returns an error if the command is malformed or rejected, or the cluster request fails.
     pub async fn change(self, json: &Value) -> Result<ThreadUpdate, Problem> {
         let CommentCommand { id, name, mut action } = commands::read(json)?;
         let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));

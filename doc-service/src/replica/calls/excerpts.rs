@@ -20,14 +20,14 @@ const CELL_CHARS_MAX: usize = 500;
 /// The charts of a workbook.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Charts {
-    /// In sheet order.
+    /// The charts, in sheet order.
     pub charts: Vec<ChartSummary>,
 }
 
 /// A chart that can be embedded in a text document.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ChartSummary {
-    /// The title, or else the sheet and range.
+    /// The chart's title, or its sheet and range if it has no title.
     pub title: String,
     /// The chart type.
     pub kind: ChartKind,

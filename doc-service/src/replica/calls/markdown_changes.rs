@@ -104,14 +104,14 @@ mod tests {
     }
 
     #[test]
-    fn hidden_changes_show_both_versions() {
+    fn changes_to_hidden_markup_show_both_old_and_new_text() {
         assert_eq!(texts(["[pay](", "a", "b", ".org)"]), ["[pay](a.org)\n", "[pay](b.org)"]);
         assert_eq!(texts(["$y=1", "0", "", "$"]), ["$y=10$\n", "$y=1$"]);
         assert_eq!(texts(["", "# ", "", "Plan"]), ["# Plan\n", "Plan"]);
     }
 
     #[test]
-    fn visible_changes_stay_inline() {
+    fn changes_to_visible_text_are_shown_inline() {
         assert_eq!(texts(["[tea](a) is $", "3", "5", "."]), ["[tea](a) is $", "3", "5", "."]);
         assert_eq!(texts(["", "", "- tea", "\n"]), ["- tea", "\n"]);
     }

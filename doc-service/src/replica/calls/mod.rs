@@ -1,5 +1,5 @@
-//! Reads and writes for API clients that do not use Yjs (`docs/building/http-api.md`). HTTP and
-//! `docs:control` only turn their requests into an [`ApiCall`].
+//! Reads and writes for API clients that do not use Yjs (`docs/building/http-api.md`). The HTTP and
+//! `docs:control` handlers just convert each request into an [`ApiCall`].
 //!
 //! Reads use the document's replica. Writes are atomic: they use a scratch copy, which is discarded if a call
 //! fails partway.
@@ -12,7 +12,8 @@
 //! - `writer`: publishes writes. `scratch`, `workbook`, `text`: apply them to the scratch copy.
 //! - `receipts`: `Idempotency-Key` and `If-Match` across services. `read_marks`: the text states that clients
 //!   have read.
-//! - [`versions`]: versions and the trash. [`changes`], `sheet_changes`: who changed what, and reverting it.
+//! - [`versions`]: versions and the trash. [`changes`], `sheet_changes`: attribute changes to authors and
+//!   revert them.
 //! - [`comments`]: comment threads. `anchors`: their positions.
 
 mod anchors;

@@ -17,7 +17,8 @@ use super::writer::ApiWriter;
 use super::{ApiCall, CallResponse, Problem, reads};
 use crate::replica::registry::{Registry, ReplicaHandle};
 
-/// How long the replica is kept after the last read, and the scratch copy after the last write.
+/// Idle timeout for the replica (measured from the last read) and for the scratch copy (measured from the
+/// last write).
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 
 /// Interval between timeout checks.
@@ -25,7 +26,7 @@ const TICK: Duration = Duration::from_secs(2);
 
 type QueuedCall = (ApiCall, oneshot::Sender<Result<CallResponse, Problem>>);
 
-/// The queue of each document, with the time of its last call.
+/// The call queue and the time of the last call for each document.
 #[derive(Debug, Default)]
 pub(crate) struct CallQueues(Mutex<HashMap<DocumentId, (mpsc::Sender<QueuedCall>, Instant)>>);
 

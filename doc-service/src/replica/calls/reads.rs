@@ -40,7 +40,7 @@ enum CapturedRead {
 ///
 /// # Errors
 ///
-/// 406 if none of the accepted formats is supported.
+/// Fails with 406 if none of the accepted formats is supported.
 pub fn choose_format(
     kind: DocumentKind,
     acceptable: &[Format],
@@ -56,11 +56,11 @@ pub fn choose_format(
     })
 }
 
-/// Exports the current document without keeping it in memory, for a one-off download.
+/// Exports the current document for a one-off download, without keeping it in memory.
 ///
 /// # Errors
 ///
-/// The document does not exist, cannot be loaded right now, or cannot be exported in this format.
+/// Fails if the document does not exist, cannot be loaded right now, or cannot be exported in this format.
 pub async fn download(
     registry: &Registry,
     claims: &Claims,
@@ -97,7 +97,7 @@ pub async fn download(
 ///
 /// # Errors
 ///
-/// The document cannot be loaded right now, or cannot be exported in any of these formats.
+/// Fails if the document cannot be loaded right now, or cannot be exported in any of these formats.
 pub async fn export(
     service: &Service,
     claims: &Claims,

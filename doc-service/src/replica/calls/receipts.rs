@@ -1,8 +1,9 @@
 //! Coordinates API writes across services through the cluster.
 //!
-//! A *receipt* is written before the edit of a request with an `Idempotency-Key`. It holds the response and,
-//! until the edit is saved, its Yjs update. A retry republishes the same bytes, which is a no-op where they
-//! were already applied. Receipts share their document's slot, so they are saved no later than the edit.
+//! For a request with an `Idempotency-Key`, a *receipt* is written before the edit is published. The receipt
+//! contains the response, and also the Yjs update until the edit is saved. A retry republishes the same
+//! bytes, which has no effect on replicas that have already applied them. Receipts are in the same slot as
+//! their document, so they are saved no later than the edit.
 
 use bytes::Bytes;
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -12,7 +13,8 @@ use shared::limits::{IDEMPOTENCY_KEPT_SECONDS, IDEMPOTENCY_KEYS_MAX};
 use shared::names::DocumentId;
 use shared::resp::Value;
 
-/// Time to live of a revision claim, in milliseconds. By then every service has received the edit.
+/// How long a revision claim lasts, in milliseconds. This is long enough for every service instance to
+/// receive the edit.
 const CLAIM_MS: i64 = 10_000;
 
 /// The record of a request.
@@ -35,7 +37,7 @@ pub(super) struct Receipts<'a> {
 }
 
 impl<'a> Receipts<'a> {
-    /// Keys are scoped to the token holder.
+    /// Creates the storage for a receipt. Idempotency keys are scoped to the token holder.
     pub(super) fn new(client: &'a Client, id: &DocumentId, holder: Option<&str>, key: &str) -> Receipts<'a> {
         let [hash, order] = id.receipt_keys();
         let field = Sha1::new().chain_update(Sha1::digest(holder.unwrap_or_default())).chain_update(key);
@@ -69,12 +71,14 @@ impl<'a> Receipts<'a> {
         Ok(number(0) == 1)
     }
 
-    /// Drops a receipt's update once it is saved. If that fails, a retry republishes it.
+    /// Removes the update from a receipt once the edit is saved. If the removal fails, retrying the request
+    /// simply republishes the update.
     pub(super) async fn mark_saved(&self, receipt: &Receipt) {
         let _ = self.client.call(self.command("HSET").arg(encode_receipt(receipt, &[])).idempotent()).await;
     }
 
-    /// Drops a rejected edit's receipt. If that fails, a retry is rejected again.
+    /// Deletes the receipt for a rejected edit. If the deletion fails, a retried request is simply rejected
+    /// again.
     pub(super) async fn discard(&self) {
         let _ = self.client.call(self.command("HDEL").idempotent()).await;
     }
@@ -96,7 +100,7 @@ pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Re
     Ok(!client.call(claim).await?.is_null())
 }
 
-/// Releases the claim of a no-op write. If that fails, the claim expires.
+/// Releases the claim for a write that changed nothing. If this fails, the claim eventually expires.
 pub(super) async fn release(client: &Client, id: &DocumentId, revision: u64) {
     let _ = client.call(Command::new("DEL").key(id.revision_key(revision)).idempotent()).await;
 }

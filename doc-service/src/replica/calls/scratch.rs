@@ -1,4 +1,5 @@
-//! The copy of a document that API writes are applied to. Nothing here does I/O, but a write can be slow.
+//! The scratch copy of a document, to which API writes are applied. This module performs no I/O, but a write
+//! can still be slow.
 
 use axum::http::StatusCode;
 use bytes::Bytes;

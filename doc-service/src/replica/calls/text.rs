@@ -19,7 +19,8 @@ use crate::room::save::changes::SnapshotDiff;
 use crate::room::save::external_write;
 use crate::room::save::merge::ExternalWrite;
 
-/// A text document. An API write preserves what users have typed since the client read it.
+/// A scratch copy of a text document. API writes preserve any text that users have typed since the client
+/// read the document.
 pub(super) struct ScratchText {
     pub(super) document: TextDocument,
     /// The versions of the text that API clients have read. The writer sets this before applying new text.
@@ -115,7 +116,7 @@ impl ScratchText {
     }
 }
 
-/// Returns true if the `content` root has only typeable characters: no formatting and no `\r`.
+/// Returns true if the `content` root contains only plain text, with no formatting and no `\r`.
 fn has_plain_content(text: &TextDocument) -> Result<bool, Problem> {
     let contents = text::contents(text.document()).map_err(Problem::corrupt)?;
     let is_letters = contents.is_none_or(|contents| {

@@ -25,27 +25,27 @@ use crate::store::history::versions::Marker;
 ///
 /// # Errors
 ///
-/// The service has no object store.
+/// Fails if the service has no object store.
 pub fn history(service: &Service) -> Result<&HistoryStore, Problem> {
     let message = "version history and trash are disabled: start the service with --objects";
     service.history.as_deref().ok_or_else(|| Problem::new(StatusCode::CONFLICT, "no_history", message))
 }
 
-/// Creates a version of all edits so far. Returns its position once saved.
+/// Creates a version that includes all edits made so far. Returns the version's position once it is saved.
 ///
 /// # Errors
 ///
-/// The cluster does not save the version before the timeout.
+/// Fails if the cluster does not save the version before the timeout.
 pub async fn mark(service: &Service, id: &DocumentId, marker: &Marker) -> Result<LogId, Problem> {
     let marker = serde_json::to_vec(marker).map_err(Problem::invalid)?;
     Ok(publish(&DocumentClient::new(&service.client, id), vec![NOTHING.to_vec()], marker.into()).await?)
 }
 
-/// Returns a version's content. `current` means all edits so far.
+/// Returns a version's content. The id `current` refers to the latest state of the document.
 ///
 /// # Errors
 ///
-/// There is no such version, or a part of the history cannot be read.
+/// Fails if there is no such version, or a part of the history cannot be read.
 pub async fn content(timeline: &Timeline<'_>, version: &str) -> Result<CatchUp, Problem> {
     let unknown = || Problem::new(StatusCode::NOT_FOUND, "no_version", "version not found");
     let position =
@@ -57,7 +57,7 @@ pub async fn content(timeline: &Timeline<'_>, version: &str) -> Result<CatchUp, 
 ///
 /// # Errors
 ///
-/// The document or version does not exist, or cannot be loaded right now.
+/// Fails if the document or version does not exist, or cannot be loaded right now.
 pub async fn state(
     service: &Service,
     claims: &Claims,
@@ -70,11 +70,11 @@ pub async fn state(
     Ok((content.position, meta.options(), load::encode(&service.memory, meta.options(), content).await?))
 }
 
-/// Creates a document with this content. Its log continues after `position`.
+/// Creates a document with the given content. New log entries start after `position`.
 ///
 /// # Errors
 ///
-/// The id is in use, the content is too large, or the cluster fails.
+/// Returns an error if the id is in use, the content is too large, or the cluster fails.
 pub async fn create(
     service: &Service,
     meta: &Meta,
@@ -97,7 +97,7 @@ pub async fn create(
 ///
 /// # Errors
 ///
-/// The id is now used by another document, or the deleted document cannot be loaded right now.
+/// Fails if the id is now used by another document, or the deleted document cannot be loaded right now.
 pub async fn undelete(
     service: &Service,
     claims: &Claims,

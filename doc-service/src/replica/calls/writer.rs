@@ -34,7 +34,7 @@ use crate::room::RoomRequest;
 use crate::runtime::outbox::CloseReason;
 use crate::store::history::versions::Marker;
 
-/// Display name for an API client whose token has none.
+/// Display name for an API client whose token does not include a name.
 const NAMELESS: &str = "API client";
 
 /// How long an API client stays visible after its last write.
@@ -288,7 +288,7 @@ impl ApiWriter {
         result
     }
 
-    /// Shows collaborators that an API client is writing, and where.
+    /// Shows collaborators that an API client is editing, along with its position.
     async fn show_presence(&mut self, author: &Author, cursor: Option<SheetCursor>) {
         let entry = self.shown.entry(collaborator(author));
         let (client, written_at) =
@@ -307,7 +307,8 @@ impl ApiWriter {
     }
 }
 
-/// Includes the account, so that a member who also has the document open appears once.
+/// Builds the collaborator entry for an API client. The entry includes the account, so a member who also has
+/// the document open is only listed once.
 fn collaborator(author: &Author) -> Collaborator {
     Collaborator::new(author.name.as_deref().unwrap_or(NAMELESS), None)
         .identified_by(author.id.as_deref(), None)

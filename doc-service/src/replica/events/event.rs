@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 pub struct Event {
     /// The id from which a client can resume.
     id: String,
-    /// The author of the change, or `null` if unknown or if there were several.
+    /// The author of the change, or `null` if the author is unknown or the change has multiple authors.
     #[schema(required)]
     author: Option<Author>,
     #[serde(flatten)]
@@ -67,7 +67,7 @@ pub(super) fn encode(id: String, author: Option<Author>, news: EventPayload) -> 
     serde_json::to_vec(&Event { id, author, news }).unwrap_or_default().into()
 }
 
-/// Returns the id of an encoded event. It is the first field, and needs no escapes.
+/// Returns the id of an encoded event. The id is always the first field and never contains escape sequences.
 pub fn id_of(json: &[u8]) -> Option<&[u8]> {
     json.strip_prefix(br#"{"id":""#)?.split(|byte| *byte == b'"').next()
 }

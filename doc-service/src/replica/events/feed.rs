@@ -26,7 +26,7 @@ const LAG_MAX: Duration = Duration::from_secs(2);
 
 /// The subscribers of one document.
 pub(crate) struct Feed {
-    /// The content as of the last event, or of the one being encoded.
+    /// The content as of the most recent event, including an event that is still being encoded.
     current: Arc<Snapshot>,
     pending: VecDeque<PendingChange>,
     encoding: Option<JoinHandle<Result<EncodedEvent, ExportError>>>,
@@ -83,7 +83,7 @@ impl Feed {
         Ok(())
     }
 
-    /// Queues the content after an edit. `delta` is the edit itself, for a text document.
+    /// Queues a snapshot of the content after an edit. For a text document, `delta` describes the edit.
     pub(crate) fn push(&mut self, after: Snapshot, author: Option<Author>, delta: Vec<Delta>) {
         // Each pending workbook snapshot requires a recalculation.
         let continues = matches!(after, Snapshot::Workbook(_))
@@ -116,7 +116,7 @@ impl Feed {
         Ok(())
     }
 
-    /// Frees what is no longer needed. Returns whether the feed itself can be dropped.
+    /// Frees expired data. Returns true if the feed itself can be dropped.
     pub(crate) fn expire(&mut self) -> bool {
         self.content = None;
         self.followers.retain(|follower| !follower.is_closed());
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn feed_preserves_authorship_unless_it_lags() {
+    async fn events_include_their_author_unless_the_feed_is_lagging() {
         let (mut feed, follower) = (Feed::new(text("")), EventFollower(Outbox::new()));
         feed.follow(follower.0.clone(), None).unwrap();
         for (content, name) in [("a", "Ana"), ("ab", "Ben"), ("abc", "Ana")] {

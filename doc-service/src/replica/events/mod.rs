@@ -6,8 +6,9 @@
 //!
 //! # Layout
 //!
-//! - [`event`]: the events. `snapshot`: derives them. `feed`: sends them.
-//! - `recent`: the latest events, for subscribers that resume.
+//! - [`event`]: the event types. `snapshot`: derives events from snapshots. `feed`: sends events to
+//!   subscribers.
+//! - `recent`: buffers the latest events so that subscribers can resume.
 
 pub mod event;
 pub(super) mod feed;
@@ -27,7 +28,7 @@ impl EventFollower {
     ///
     /// # Errors
     ///
-    /// The stream has ended, for the given reason.
+    /// Fails if the stream has ended. The error contains the reason.
     pub async fn next(&self) -> Result<Vec<Bytes>, CloseReason> {
         let json = |frame| if let OutboxFrame::Message(json) = frame { Some(json) } else { None };
         match self.0.wait().await {

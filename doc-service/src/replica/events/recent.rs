@@ -1,4 +1,4 @@
-//! A document's recent events, for subscribers that resume.
+//! Buffers a document's recent events so that subscribers can resume after a disconnect.
 //!
 //! An event id is a random feed number plus a counter, so ids from another service or an earlier feed never
 //! match.

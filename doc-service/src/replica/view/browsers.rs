@@ -20,7 +20,7 @@ const LINGER: Duration = Duration::from_secs(10);
 /// How long a replica keeps trying to save its remaining edits.
 const UNSAVED_KEPT: Duration = Duration::from_secs(600);
 
-/// Time spent on view updates before the next requests are handled.
+/// Time budget for view updates before the scheduler goes back to handling requests.
 const RENDER_BUDGET: Duration = Duration::from_millis(20);
 
 /// A message from a web client's connection.

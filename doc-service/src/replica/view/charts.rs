@@ -32,7 +32,7 @@ pub struct ChartDescriptor {
     pub stacking: Stacking,
     /// Width and height, in pixels.
     pub size: [u32; 2],
-    /// Two corners of the data range. Omitted if it was deleted.
+    /// Two corners of the data range. Omitted if the range was deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub range: Option<[[usize; 2]; 2]>,
     /// Number of rendered series.

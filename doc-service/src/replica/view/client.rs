@@ -18,7 +18,7 @@ use super::tables::TableUpdate;
 use super::view_outbox::ViewOutbox;
 use super::view_update::{ActionProgress, ClipboardFormats, NoticeView, RebasedDraft};
 
-/// A new web client's viewport, until it reports its own.
+/// The default viewport, used until a new web client reports its actual viewport.
 const FIRST_VIEW: BrowserViewport = BrowserViewport {
     rows: 0..40,
     cols: 0..12,
@@ -26,7 +26,8 @@ const FIRST_VIEW: BrowserViewport = BrowserViewport {
     outside: BTreeSet::new(),
 };
 
-/// Maximum number of unsaved actions tracked individually. Beyond that, the oldest is merged into the next.
+/// Maximum number of unsaved actions that are tracked individually. When the limit is exceeded, the two
+/// oldest entries are merged.
 const UNSAVED_MAX: usize = 1_024;
 
 /// One web client.

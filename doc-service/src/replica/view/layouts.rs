@@ -14,7 +14,7 @@ use shared::limits::SHEET_LAYOUTS_MAX;
 #[derive(Debug, Default)]
 pub(super) struct Layouts {
     seen: VecDeque<(u64, Workbook)>,
-    /// `None` if cells may have moved since it was computed.
+    /// The current layout, or `None` if cells may have moved since it was computed.
     current: Option<u64>,
 }
 
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn formula_is_rebased_unless_its_layout_was_evicted() {
+    fn formula_is_rebased_only_if_its_layout_is_still_cached() {
         let mut document = SheetDocument::new(7).unwrap();
         document.type_into("s0", Position::default(), "1").unwrap();
         let mut layouts = Layouts::default();

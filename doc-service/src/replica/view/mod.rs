@@ -6,20 +6,21 @@
 //!
 //! # Layout
 //!
-//! - `browsers`: schedules requests and view updates. [`view_outbox`]: the next update for one web client.
-//!   [`tabs`]: the newest connection of each tab.
-//! - [`session`]: a spreadsheet's sans-I/O state: requests in, edits and view updates out.
-//!   `session::commands` calls the editor. [`layouts`]: cell positions when formulas were written.
-//! - [`client`]: the state of one web client. [`request`]: messages from it. [`view_update`]: messages to it.
+//! - `browsers`: schedules requests and view updates. [`view_outbox`]: stores the next update for a web
+//!   client. [`tabs`]: tracks each browser tab's latest connection.
+//! - [`session`]: a spreadsheet's sans-I/O state machine, which turns requests into edits and view updates.
+//!   `session::commands` calls the editor. [`layouts`]: the cell positions at the time each formula was
+//!   written.
+//! - [`client`]: per-client state. [`request`]: incoming messages. [`view_update`]: outgoing messages.
 //! - [`summary`]: selection totals. [`search`]: finds cells.
 //! - [`tables`]: sort and filter queries. [`charts`]: chart images.
 //!
 //! # The protocol
 //!
 //! The endpoint is `/sheets/ID`. All messages are JSON objects in text frames. Rows, columns and sheets have
-//! ids, which are stable when a row is inserted above. A cell is `[row, column]`. Each is an id, or a
-//! zero-based position if the web client does not know the id. A range is a list of two opposite corners,
-//! active cell first.
+//! stable ids that do not change when, for example, a row is inserted. A cell is written as `[row, column]`,
+//! where each element is an id, or a zero-based position if the web client does not have the id. A range is a
+//! list of two opposite corners, starting with the active cell.
 //!
 //! The query may include `token`, [`pulse=1`](shared::protocol::heartbeat), and the [`web_app`](pages) id.
 //!
@@ -37,12 +38,12 @@
 //!
 //! ## To the browser
 //!
-//! There is one message type, [`view_update::ViewUpdate`], containing only the changed fields. The service
-//! builds the next one after sending the last, so a slow web client receives the latest state rather than a
-//! backlog.
+//! The service sends a single message type, [`view_update::ViewUpdate`], which contains only the changed
+//! fields. Each update is built after the previous update has been sent, so a slow web client receives the
+//! latest state rather than a backlog.
 //!
-//! `done` is the number of the last action executed or rejected. `saved` is the number of the last one saved:
-//! on disk on every server that could take over.
+//! `done` is the sequence number of the last action that was executed or rejected. `saved` is the sequence
+//! number of the last action that is on disk on every server that could take over.
 
 pub(super) mod browsers;
 pub mod charts;

@@ -1,4 +1,4 @@
-//! Messages from a web client, see [`super`].
+//! Messages received from a web client. See [`super`] for the protocol.
 
 use rustidocs_editor::{Command, CommandRejection, Index, RangeRef};
 use rustidocs_sheet::EditError;
@@ -12,7 +12,8 @@ use serde::Deserialize;
 pub struct SequencedRequest {
     /// The command number, or 0 if the web client needs no save confirmation.
     pub n: u64,
-    /// The layout in which the user wrote a formula's references. `None` for the current one.
+    /// The layout that was displayed when the user wrote a formula's references. `None` means the current
+    /// layout.
     pub layout_id: Option<u64>,
     /// Identifies the document state displayed when the user started the command. `None` means the current
     /// state.
@@ -72,7 +73,7 @@ pub enum ViewRequest {
     Draft { sheet: String, text: String, marks: [usize; 3] },
     /// Queries a table.
     Table(TableQuery),
-    /// Requests `synced` once all earlier messages are handled.
+    /// Requests a `synced` reply, which is sent once all earlier messages have been handled.
     Sync { mark: u64 },
     /// The message is a command.
     #[serde(other)]
@@ -80,7 +81,7 @@ pub enum ViewRequest {
     Other,
 }
 
-/// A table query. Its reply has the same name.
+/// A table query. The reply field has the same name as the query.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "what", rename_all = "snake_case")]
@@ -124,10 +125,10 @@ pub enum RequestError {
     /// Formula evaluation timed out.
     #[error("formulas are still being calculated: try again in a moment")]
     Computing,
-    /// The document is full.
+    /// The document has reached its size limit.
     #[error("the document has reached its size limit")]
     Full,
-    /// The message is invalid. Holds the reason.
+    /// The message is invalid. Contains the reason.
     #[error("invalid message: {0}")]
     Bad(String),
 }
@@ -137,7 +138,7 @@ impl SequencedRequest {
     ///
     /// # Errors
     ///
-    /// [`RequestError::Bad`] if it is not JSON or not a known message.
+    /// Returns [`RequestError::Bad`] if the input is not valid JSON or is not a known message.
     pub fn parse(text: &str) -> Result<SequencedRequest, RequestError> {
         #[derive(Deserialize)]
         struct Envelope {

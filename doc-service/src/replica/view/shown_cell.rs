@@ -7,7 +7,7 @@ use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Workbook};
 use serde::Serialize;
 use shared::limits::SHEET_SHOWN_MERGED_MAX;
 
-/// A visible cell. Blank without `text`.
+/// A visible cell. The cell is blank if `text` is omitted.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct CellView {

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_summaries_wait_for_the_next_tick() {
+    fn summaries_of_large_selections_are_rate_limited() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         document.type_all("s0", &[(at(0, 0), "1.5"), (at(1, 0), "x"), (at(150_000, 0), "2.5")]).unwrap();

@@ -39,13 +39,13 @@ impl SavedFilter {
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct TableUpdate {
-    /// Ids of the frozen rows and columns. Sent with the sizes.
+    /// Ids of the frozen rows and columns. Sent along with the row and column sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub frozen: Option<[Vec<String>; 2]>,
-    /// Row and column groups. Sent with the sizes.
+    /// Row and column groups. Sent along with the row and column sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<[Vec<OutlineGroupView>; 2]>,
-    /// The user's active filter, or `null`. Sent with the sizes.
+    /// The user's active filter, or `null`. Sent along with the row and column sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub filter: Option<Option<FilterView>>,
     /// The user's personal filters, if they changed.
@@ -69,9 +69,9 @@ pub type OutlineGroupView = (usize, usize, usize, bool);
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct FilterView {
-    /// Its header row.
+    /// The filter's header row.
     pub row: usize,
-    /// Its first and last column.
+    /// The first and last columns of the filter.
     pub cols: [usize; 2],
     /// The columns with a condition.
     pub set: Vec<usize>,
@@ -87,9 +87,9 @@ pub struct FilterView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Columns {
-    /// Position of its first column.
+    /// The position of the table's first column.
     pub col: usize,
-    /// The text of its first row.
+    /// The text in the table's first row.
     pub names: Vec<String>,
     /// True if the first row looks like a header.
     pub header: bool,
@@ -101,7 +101,8 @@ pub struct Columns {
 pub struct FilterChoices {
     /// Position of the column.
     pub col: usize,
-    /// For each value: its form in conditions, its label, and whether it is visible.
+    /// The column's values. Each entry contains the value as used in filter conditions, its label, and
+    /// whether it is visible.
     pub values: Vec<(String, String, bool)>,
     /// True if there are more values.
     pub more: bool,

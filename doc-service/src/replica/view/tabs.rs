@@ -19,7 +19,8 @@ pub struct TabConnection<'a> {
 }
 
 impl BrowserTabs {
-    /// Registers a connection, replacing the tab's previous one. Without an id, nothing is replaced.
+    /// Registers a connection, replacing the tab's previous connection. If no tab id is given, nothing is
+    /// replaced.
     pub fn connect(&self, page: Option<u64>) -> TabConnection<'_> {
         let page = page.map(|id| {
             let (newest, replaced) = oneshot::channel();

@@ -1,5 +1,5 @@
-//! Keeps the web app's message types in sync with Rust. If they differ, the test rewrites the file and fails
-//! once.
+//! Keeps the web app's message types in sync with the Rust types. If they differ, the test regenerates the
+//! file and fails, so the next run passes.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ impl TypeVisitor for Declarations {
     }
 }
 
-/// Strips the comments, which live in the Rust code.
+/// Strips comments, since the types are already documented in the Rust code.
 fn strip_comments(declaration: &str) -> String {
     let code = declaration.split("/**").map(|part| part.split_once("*/").map_or(part, |(_, code)| code));
     code.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ").replace(" | { \"", "\n  | { \"")

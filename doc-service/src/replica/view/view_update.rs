@@ -1,4 +1,4 @@
-//! Messages to a web client, see [`super`]. Unchanged fields are omitted.
+//! Messages sent to a web client. Unchanged fields are omitted. See [`super`] for the protocol.
 
 use std::ops::Range;
 
@@ -35,7 +35,7 @@ pub struct ViewUpdate {
     /// Row and column sizes of the active sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sizes: Option<Sizes>,
-    /// Number of rows and columns up to the last non-blank one.
+    /// Number of rows and columns in the used range, which ends at the last non-blank row and column.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub used: Option<[usize; 2]>,
     /// Visible cells that have changed.
@@ -181,7 +181,7 @@ pub struct ViewportData {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct NumberFormatOption {
-    /// Its name.
+    /// The format's name.
     pub choice: Choice,
     /// The format code. Omitted for unformatted numbers.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -196,7 +196,7 @@ pub struct NumberFormatOption {
 pub struct RuleView {
     /// The rule id.
     pub id: String,
-    /// First row and column, last row and column.
+    /// The range as first row, first column, last row and last column.
     pub range: [usize; 4],
     /// The condition.
     pub test: Test,
@@ -235,13 +235,13 @@ pub struct AxisSizes {
 pub struct ActiveCellContent {
     /// The sheet id.
     pub sheet: String,
-    /// Ids of its row and column.
+    /// The cell's row and column ids.
     pub cell: [String; 2],
-    /// Its current row and column.
+    /// The cell's current row and column.
     pub at: [usize; 2],
     /// The input text that reproduces the content.
     pub text: String,
-    /// The user's own part of the cell's note.
+    /// The part of the cell's note that this user wrote.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
     /// The cell's dropdown list.
@@ -265,7 +265,7 @@ pub struct ValidationView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct CellNote {
-    /// Its row and column.
+    /// The cell's row and column.
     pub at: [usize; 2],
     /// The note text from all users, with their names.
     pub text: String,
@@ -343,7 +343,7 @@ pub struct ClipboardFormats {
 }
 
 impl ActiveCellContent {
-    /// Returns the content of a user's active cell. `None` if there is none, or it was deleted.
+    /// Returns the content of a user's active cell, or `None` if there is no active cell or it was deleted.
     pub(super) fn for_user(
         workbook: &Workbook,
         values: &Values,
@@ -421,7 +421,7 @@ impl NumberFormatOption {
 }
 
 impl ValidationView {
-    /// Returns the options to display. Overlong ones are omitted, not truncated.
+    /// Returns the options to display. Options that are too long are omitted rather than truncated.
     pub fn from_offer(offer: DropdownList) -> ValidationView {
         let DropdownList { words, strict, source } = offer;
         let words = words.into_iter().map(|word| [word.shown, word.typed]);

@@ -27,7 +27,8 @@ const OPEN_DEADLINE: Duration = Duration::from_secs(20);
 /// Time allowed for the rooms' final save on shutdown.
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
-/// Maximum attempts to reach a room. If it closes between lookup and delivery, the document is reopened.
+/// Maximum number of attempts to deliver a request to a room. If the room closes between lookup and delivery,
+/// the document is reopened.
 const TRIES: usize = 5;
 
 /// The open documents.
@@ -107,12 +108,12 @@ impl RoomRegistry {
         Ok(self.call(id, RoomMessage::Hold).await?.0)
     }
 
-    /// Returns true if a document is open here.
+    /// Returns true if the document is open in this service.
     pub fn is_open(&self, id: &DocumentId) -> bool {
         self.rooms.contains_key(id)
     }
 
-    /// Returns the current document, if it is open here.
+    /// Returns the document's current content, if the document is open in this service.
     pub async fn read(&self, id: &DocumentId) -> Option<EncodedDocument> {
         self.call_if_open(id, RoomMessage::Read).await
     }

@@ -1,5 +1,5 @@
-//! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`.
-//! Starting from the current snapshot, they can reconstruct the earlier snapshot that a script read.
+//! Diffs between a text document's recent snapshots, stored newest first in the list `doc:{ID}:changes`. They
+//! are used to work back from the current snapshot to the earlier snapshot that a script read.
 
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::time::Duration;
@@ -83,7 +83,7 @@ pub fn parse(reply: &Value) -> Vec<SnapshotDiff> {
     entries.map_while(|entry| serde_json::from_slice(entry.as_bytes()?).ok()).collect()
 }
 
-/// Builds the command that clears the list, for a snapshot with an unknown predecessor.
+/// Builds the command that clears the list. Used when the previous snapshot is unknown.
 pub fn clear(id: &DocumentId) -> Command {
     Command::new("DEL").key(id.changes_key())
 }
@@ -126,8 +126,8 @@ fn words(mut text: &str) -> Vec<&str> {
     words
 }
 
-/// Calls Myers' algorithm directly. `TextDiff` would instantiate it 62 times, which was 9 % of this crate's
-/// code.
+/// Calls Myers' algorithm directly. Going through `TextDiff` instantiated the algorithm 62 times, which
+/// accounted for 9% of this crate's code size.
 fn diff(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
     let mut hook = Compact::new(Replace::new(Capture::new()), old, new);
     let deadline = Some(rustidocs_runtime::time::real_deadline(DIFF_DEADLINE));
@@ -142,7 +142,8 @@ fn replacement_hunk(at: usize, gone: &str, came: &str) -> Option<Hunk> {
     (gone != came).then(|| Hunk { at: at + head, inserted: came.len() - head - tail, deleted })
 }
 
-/// Returns the byte lengths of two strings' common prefix and suffix. They do not overlap.
+/// Returns the lengths, in bytes, of the common prefix and suffix of two strings. The prefix and suffix never
+/// overlap.
 fn common_affixes(one: &str, other: &str) -> (usize, usize) {
     let head = one.floor_char_boundary(one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count());
     let (one, other) = (&one[head..], &other[head..]);
@@ -177,7 +178,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn hunks_reconstruct_previous_text(before in "[abéè 🙂\n]{0,30}", after in "[abéè 🙂\n]{0,30}") {
+        fn previous_text_can_be_reconstructed_from_hunks(before in "[abéè 🙂\n]{0,30}", after in "[abéè 🙂\n]{0,30}") {
             let mut text = after.clone();
             for hunk in hunks(&before, &after).iter().rev() {
                 text.replace_range(hunk.at..hunk.at + hunk.inserted, &hunk.deleted);

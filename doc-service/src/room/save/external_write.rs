@@ -1,9 +1,9 @@
 //! External writes to a document's readable key, such as `SET doc:{ID} "text"` from any Redis client. The
 //! value becomes the document's new text.
 //!
-//! The diff against the snapshot that the client read becomes a normal edit: it is logged, published, merged
-//! with concurrent edits, and moves no one's caret. The edit and the merged snapshot are written in one
-//! transaction, which fails on a concurrent write, so only one service ingests the value.
+//! The diff against the snapshot that the client read becomes a normal edit: it is logged, published, and
+//! merged with concurrent edits, without moving anyone's cursor. The edit and the merged snapshot are written
+//! in one transaction, which fails on a concurrent write, so only one service ingests the value.
 //!
 //! A failover may lose the transaction after users have seen the edit, in which case the value is ingested
 //! again. The second edit is byte-identical to the first, so it is only applied once. This holds because the
@@ -58,7 +58,7 @@ const TOO_LONG: &str = "the value is too long";
 ///
 /// # Errors
 ///
-/// A request to the cluster failed, or the document cannot be loaded.
+/// Fails if a cluster request fails or the document cannot be loaded.
 pub async fn ingest(
     catalog: &Catalog,
     memory: &MemoryBudget,

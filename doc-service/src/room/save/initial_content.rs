@@ -19,7 +19,7 @@ const SAVED_DEADLINE: Duration = Duration::from_secs(20);
 #[derive(Debug)]
 pub struct InitialContent {
     state: Bytes,
-    /// `None` if its formulas were not computed in time.
+    /// The readable snapshot, or `None` if formula evaluation timed out.
     readable: Option<String>,
 }
 
@@ -28,7 +28,7 @@ impl InitialContent {
     ///
     /// # Errors
     ///
-    /// The state is corrupt or exceeds `weight_max`.
+    /// Fails if the state is corrupt or exceeds `weight_max`.
     pub fn from_state(
         kind: DocumentKind,
         state: Bytes,
@@ -49,7 +49,8 @@ impl InitialContent {
     ///
     /// # Errors
     ///
-    /// The id is in use, or the cluster request fails. No document is created.
+    /// Fails if the id is already in use or the cluster request fails. In either case, no document is
+    /// created.
     pub async fn create(self, catalog: &Catalog, meta: &Meta, position: LogId) -> Result<(), CatalogError> {
         let (id, client) = (&meta.id, catalog.client());
         let mut commands =
@@ -81,7 +82,7 @@ impl InitialContent {
 ///
 /// # Errors
 ///
-/// The cluster request fails, or the edits are not saved before the timeout.
+/// Fails if the cluster request fails or the edits are not saved before the timeout.
 pub async fn publish(
     document: &DocumentClient,
     updates: Vec<Vec<u8>>,

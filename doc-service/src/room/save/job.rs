@@ -1,5 +1,5 @@
-//! A single save, run in its own task. The room only merges missed updates, in small batches, and provides
-//! its content.
+//! A single save operation, which runs in its own task. The room only has to merge any missed updates in
+//! small batches and provide the document's content.
 
 use std::sync::Arc;
 
@@ -65,7 +65,7 @@ pub struct SaveJob {
     pub holder: String,
     /// Id of the last log entry covered by the state that the room most recently wrote or merged.
     pub covers: LogId,
-    /// The room is guaranteed to have the log up to this entry.
+    /// The room is guaranteed to have received all log entries up to this position.
     pub position: LogId,
     /// Whether a new state is needed.
     pub state: StateRequirement,
@@ -84,7 +84,7 @@ pub struct SaveJob {
 pub enum StateRequirement {
     /// Only the snapshot needs to be written.
     None,
-    /// The log has grown. The lease holder writes the state.
+    /// The log has grown, so the lease holder should write the state.
     Wanted,
     /// This service writes the state, regardless of the lease.
     Urgent,
@@ -137,7 +137,7 @@ impl Capture {
     ///
     /// # Errors
     ///
-    /// The document is corrupt.
+    /// Fails if the document is corrupt.
     pub fn from_document(document: &Document, with_state: bool) -> Result<Capture, EnginePanic> {
         let content = match document.kind() {
             DocumentKind::Text => Content::Text(text::plain_text(document)?),
@@ -158,7 +158,7 @@ impl Capture {
 /// Result of a save.
 #[derive(Debug)]
 pub enum SaveOutcome {
-    /// The snapshot was written. If the state was written too, this is its size.
+    /// The snapshot was written. Contains the size of the state if the state was also written.
     Written(Option<Size>),
     /// Another service has the lease.
     ByAnother,
@@ -422,7 +422,8 @@ impl SaveJob {
             .ok_or_else(|| SaveAbort::Saved(SaveOutcome::Damaged("failed to read back the state".into())))
     }
 
-    /// Moves a modified document to the top of its list. Returns the command for its metadata.
+    /// Moves a modified document to the top of the document list. Returns the command that updates the
+    /// document's metadata.
     async fn record_modified(&self, meta: &Meta, entries: &[LogEntry]) -> Result<Command, SaveAbort> {
         let now = now_ms();
         // Add the document to the list first. Entries for nonexistent documents are skipped, whereas a saved

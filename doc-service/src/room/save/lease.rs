@@ -9,7 +9,8 @@ use rustidocs_runtime::time::Duration;
 use shared::names::DocumentId;
 use shared::resp::Value;
 
-/// Lease time to live, renewed by every save. If the holder fails, saving is delayed by at most this long.
+/// The lease TTL, which is reset on every save. If the lease holder fails, saving is delayed by at most this
+/// long.
 pub const LEASE: Duration = Duration::from_secs(10);
 
 /// Builds the commands that acquire the lease if it is free. [`is_held`] parses their replies.

@@ -1,5 +1,5 @@
-//! Loads a document from its state and log, skipping entries that would corrupt it. Its size is estimated
-//! first, so it is only loaded if it fits in memory.
+//! Loads a document from its state and log, skipping entries that would corrupt it. The document's size is
+//! estimated first to check that it will fit in memory.
 
 use bytes::Bytes;
 use rustidocs_document::update::Update;
@@ -20,7 +20,7 @@ use crate::store::memory::{self, MemoryBudget};
 /// An empty update: no blocks, no deletions.
 const EMPTY: &[u8] = &[0, 0];
 
-/// A fully encoded document, for readers.
+/// A complete document, encoded for read requests.
 #[derive(Debug, Clone)]
 pub struct EncodedDocument {
     /// The document kind.
@@ -57,8 +57,8 @@ impl std::ops::AddAssign for Size {
 /// A document's state and log, with their sizes.
 #[derive(Debug)]
 pub struct MeasuredContent {
-    /// The state and the log. Empty updates are omitted, unless there are enough of them to make the log
-    /// long.
+    /// The state and the log. Empty updates are omitted unless a large number of them have accumulated in the
+    /// log.
     pub content: CatchUp,
     /// Size of the state.
     pub state: Size,
@@ -74,7 +74,8 @@ impl MeasuredContent {
         self.state.weight + self.log.weight
     }
 
-    /// Returns the state if it is the complete document, so it can be sent without loading.
+    /// Returns the state if it contains the whole document, in which case it can be sent without loading the
+    /// document.
     pub fn complete_state(&self, kind: DocumentKind) -> Option<&Bytes> {
         let has_first_sheet =
             || Update::measure(&genesis()).is_ok_and(|(_, first)| self.known.covers(&first));
@@ -134,7 +135,7 @@ pub fn merge(options: impl Into<DocumentOptions>, content: CatchUp) -> Result<Lo
     merge_as(options.into(), READ_ONLY_CLIENT, content)
 }
 
-/// Like [`merge`], for a document that is edited with this client id.
+/// Like [`merge`], but uses the given client id for edits to the document.
 pub(super) fn merge_as(
     options: DocumentOptions,
     client: ClientId,
@@ -177,7 +178,7 @@ fn corruption_error(why: impl ToString) -> CatalogError {
 ///
 /// # Errors
 ///
-/// The document does not exist, is corrupt or too big, or a cluster request failed.
+/// Fails if the document does not exist, is corrupt, or is too large, or if a cluster request fails.
 pub async fn load_encoded(
     client: &Client,
     memory: &MemoryBudget,
@@ -199,7 +200,7 @@ pub async fn load_encoded(
 ///
 /// # Errors
 ///
-/// The document is corrupt or too big, or waiting for memory timed out.
+/// Fails if the document is corrupt or too large, or if not enough memory becomes available in time.
 pub async fn encode(
     memory: &MemoryBudget,
     options: DocumentOptions,

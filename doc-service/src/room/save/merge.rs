@@ -38,7 +38,7 @@ pub(crate) struct ExternalWrite<'a> {
 }
 
 impl ExternalWrite<'_> {
-    /// Returns the merged text, and the hunks by which it differs from the current one.
+    /// Returns the merged text, along with the hunks that transform the current text into it.
     pub(crate) fn merge(&self) -> (String, Vec<Hunk>) {
         self.base().apply(self.text)
     }
@@ -169,8 +169,8 @@ impl Weave {
     }
 }
 
-/// Counts of a string's eight-byte n-grams, by hash. Unlike words, they exist in every language, and they
-/// rarely match by chance. Case-insensitive.
+/// Case-insensitive counts of a string's eight-byte n-grams, indexed by hash. N-grams are used instead of
+/// words because they work for every language and rarely match by chance.
 struct SimilaritySketch {
     counters: Vec<u32>,
     runs: usize,

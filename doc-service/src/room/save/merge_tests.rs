@@ -13,7 +13,7 @@ struct Scenario {
 }
 
 impl Scenario {
-    /// Starts from these snapshots of typed text, taken 3 s apart.
+    /// Creates a scenario from a series of snapshots of typed text, taken 3 s apart.
     fn from_snapshots(snapshots: &[&str]) -> Scenario {
         let mut story =
             Scenario { text: snapshots[0].into(), changes: Vec::new(), now_ms: 0, is_edited: false };
@@ -93,7 +93,7 @@ fn up_to_date_script_can_delete_and_replace_text() {
 }
 
 #[test]
-fn merges_against_the_snapshot_the_script_read() {
+fn merge_base_is_the_snapshot_that_the_script_read() {
     let snapshots = ["# Plan\nWe meet on Monday.\n", "# Plan\nWe meet on Monday.\nBring tea.\n"];
     let later = |seconds| Scenario::from_snapshots(&snapshots).advance(seconds);
     assert_eq!(later(300).set("# Plan\nWe meet on Monday!\n"), "# Plan\nWe meet on Monday!\nBring tea.\n");
@@ -116,7 +116,7 @@ fn last_script_write_wins() {
 }
 
 #[test]
-fn inapplicable_changes_are_ignored() {
+fn changes_that_cannot_be_applied_are_ignored() {
     for (at, inserted, bytes) in [(0, 2, 99), (1, 1, 6), (0, 1, 6), (99, 0, 6), (0, usize::MAX, 7)] {
         let mut story = Scenario::from_snapshots(&["ééé"]);
         let hunks = vec![Hunk { at, inserted, deleted: "a b c".into() }];
@@ -127,7 +127,7 @@ fn inapplicable_changes_are_ignored() {
 
 proptest! {
     #[test]
-    fn result_equals_written_text_without_concurrent_edits(
+    fn text_is_written_verbatim_when_there_are_no_concurrent_edits(
         texts in proptest::collection::vec("[abé 🙂\n]{0,30}", 2..6),
     ) {
         let mut story = Scenario::from_snapshots(&[&texts[0]]);
@@ -137,7 +137,7 @@ proptest! {
     }
 
     #[test]
-    fn prepending_a_line_preserves_typed_words(
+    fn prepending_a_line_preserves_concurrent_typing(
         rounds in proptest::collection::vec((0..50_usize, 0..4_usize), 1..12),
         lag in 0..4_usize,
     ) {

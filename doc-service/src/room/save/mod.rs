@@ -1,4 +1,4 @@
-//! Schedules and writes document snapshots and states, and loads documents back.
+//! Document persistence: schedules saves, writes snapshots and states, and loads documents.
 //!
 //! # Layout
 //!
@@ -20,9 +20,10 @@
 //!
 //! # No edit is lost
 //!
-//! A state covers everything *read from the log*, which may be more than arrived on the channel. The room
-//! gets the whole log before a state is written, so an edit is in the state before its entry is trimmed, even
-//! if its message was lost. The state is test-loaded before it is written.
+//! A state covers everything *read from the log*, which may include edits that never arrived on the channel.
+//! The room receives the whole log before a state is written, so every edit is in the state before its log
+//! entry is trimmed, even if its channel message was lost. Before writing a state, the service verifies that
+//! it can be loaded.
 //!
 //! The state and snapshot are written and the log is trimmed in one transaction, which only succeeds if no
 //! other service has saved since this save began (`WATCH`). A service that resumes after a pause therefore

@@ -38,7 +38,7 @@ impl StoredKeys {
     ///
     /// # Errors
     ///
-    /// The request to the cluster failed.
+    /// Fails if the cluster request fails.
     pub async fn read(
         client: &Client,
         id: &DocumentId,
@@ -87,7 +87,7 @@ impl StoredKeys {
     ///
     /// # Errors
     ///
-    /// The comparison thread panicked.
+    /// Fails if the comparison thread panics.
     pub async fn is_foreign(&self) -> Result<bool, CatalogError> {
         match (self.readable(), self.values[0].field(DIGEST_FIELD)) {
             (Value::Null, _) => Ok(false),
@@ -101,7 +101,7 @@ impl StoredKeys {
     ///
     /// # Errors
     ///
-    /// The request to the cluster failed.
+    /// Fails if the cluster request fails.
     pub async fn replace(&self, client: &Client, commands: Vec<Command>) -> Result<bool, ClientError> {
         let watched = [self.id.meta_key(), self.id.snapshot_key(), self.id.state_key()];
         let decide = |values: &[Value]| {
@@ -152,7 +152,7 @@ pub fn mark_absent(id: &DocumentId) -> Command {
 ///
 /// # Errors
 ///
-/// The request to the cluster failed.
+/// Fails if the cluster request fails.
 pub async fn check(client: &Client, id: &DocumentId) -> Result<(bool, usize), CatalogError> {
     let key = id.snapshot_key();
     let reads =

@@ -4,11 +4,11 @@ use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::runtime::ticker::TickOrigin;
 
-/// Cooldown after a save, as a multiple of its duration, up to [`PAUSE_MAX`]. Slow documents are thus saved
-/// less often.
+/// Cooldown after a save, as a multiple of the time the save took, capped at [`PAUSE_MAX`]. As a result,
+/// documents that are slow to save are saved less often.
 const PAUSE_PER_SAVE: u32 = 4;
 
-/// Maximum cooldown after a save. It is capped because a very slow save spends its time waiting for the
+/// Maximum cooldown after a save. The cap exists because a very slow save is mostly just waiting for the
 /// cluster.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
@@ -17,14 +17,14 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 pub struct Ticker {
     every: Duration,
     beat: TickOrigin,
-    /// When the next save is due. `None` without unsaved changes.
+    /// The time at which the next save is due, or `None` if there are no unsaved changes.
     due_at: Option<Instant>,
     started_at: Option<Instant>,
     not_before: Instant,
 }
 
 impl Ticker {
-    /// Creates a timer that saves at most this long after a change.
+    /// Creates a timer with the given maximum delay between a change and the next save.
     pub fn new(every: Duration, beat: TickOrigin) -> Ticker {
         Ticker { every, beat, due_at: None, started_at: None, not_before: beat.0 }
     }
@@ -55,7 +55,8 @@ impl Ticker {
         self.next_at().is_some_and(|at| now >= at) && self.start_now(now)
     }
 
-    /// Starts a save if there are unsaved changes, such as on close. Returns whether it did.
+    /// Starts a save immediately if there are unsaved changes, for example when the document closes. Returns
+    /// true if a save was started.
     pub fn start_now(&mut self, now: Instant) -> bool {
         if self.started_at.is_some() || self.due_at.take().is_none() {
             return false;
@@ -127,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn cooldown_is_capped_after_waiting_for_cluster() {
+    fn save_cooldown_is_capped_after_waiting_for_the_cluster() {
         let start = Instant::now();
         let mut ticker = Ticker::new(EVERY, TickOrigin(start));
         ticker.mark_dirty(start);

@@ -1,10 +1,10 @@
 //! State machine for an open document. Requests and channel messages go in; client messages and publications
 //! come out. It has no socket, task or clock.
 //!
-//! A client's edit is applied immediately, so a malicious one is rejected before it reaches others, and then
-//! published. Once echoed on the channel, it is *seen*, and the room relays it to all clients, including its
-//! author. Remote edits are applied and relayed as they arrive on the channel. All edits are merged, so
-//! duplicates are harmless.
+//! A client's edit is applied before it is published, so a malicious edit is rejected before it reaches other
+//! clients. Once the edit is echoed on the channel, it counts as *seen*, and the room relays it to all
+//! clients, including its author. Remote edits are applied and relayed as they arrive on the channel. All
+//! edits are merged, so duplicates are harmless.
 //!
 //! An edit can only be validated once its dependencies are available, so the room never relays an edit with
 //! missing dependencies. If the edit comes from a client, the room requests the dependencies instead of
@@ -48,7 +48,7 @@ pub(super) const TICK: Duration = Duration::from_millis(100);
 /// Tick interval while only 30-second timeouts are pending.
 const SLOW_TICK: Duration = Duration::from_secs(5);
 
-/// Actions for the room's driver, in order.
+/// Actions that the room's driver must perform, in order.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Effects {
     /// Updates to publish in the log and on the channel.
@@ -68,11 +68,11 @@ pub struct Effects {
 pub struct Publication {
     /// The update.
     pub update: Bytes,
-    /// The author as JSON, or empty.
+    /// The author as JSON. May be empty.
     pub author: Bytes,
 }
 
-/// One open document with its clients.
+/// An open document and its connected clients.
 #[derive(Debug)]
 pub struct Room {
     document: Document,
@@ -88,7 +88,7 @@ pub struct Room {
     changed: bool,
     /// True if updates were dropped because too many were pending.
     overflowed: bool,
-    /// True if a client may have a gap or a pending liveness check.
+    /// True if the room may be waiting for a client to send missing edits or respond to a liveness check.
     awaits_client: bool,
 }
 
@@ -120,8 +120,8 @@ impl Room {
         }
     }
 
-    /// Creates a room for an unloaded document. Until it is [given](Room::set_document) the document, it only
-    /// handles awareness and full sync requests.
+    /// Creates a room for a document that has not been loaded yet. Until the document is
+    /// [set](Room::set_document), the room only handles awareness updates and full sync requests.
     pub fn from_stored(
         kind: DocumentKind,
         update: &[u8],
@@ -136,7 +136,7 @@ impl Room {
         Room { stored, ..Room::new(Document::new(kind, READ_ONLY_CLIENT), size, metrics, now) }
     }
 
-    /// Returns the stored document, unless it is loaded.
+    /// Returns the stored document if it has not been loaded yet.
     pub fn stored_update(&self) -> Option<Bytes> {
         self.stored.as_ref().map(|stored| stored.update.clone())
     }
@@ -157,7 +157,7 @@ impl Room {
     ///
     /// # Errors
     ///
-    /// The document is corrupt.
+    /// Fails if the document is corrupt.
     pub fn encode(&self) -> Result<Bytes, EnginePanic> {
         self.stored_update()
             .map_or_else(|| self.document.encode_since(&StateVector::new()).map(Bytes::from), Ok)
@@ -396,7 +396,8 @@ impl Room {
         std::mem::take(&mut self.changed)
     }
 
-    /// Returns true if the document is missing edits from the state and log. Cleared when it is replaced.
+    /// Returns true if the document is missing edits from the state and log. The flag is cleared when the
+    /// document is replaced.
     pub fn is_overflowed(&self) -> bool {
         self.overflowed
     }
@@ -426,7 +427,7 @@ impl Room {
         &self.participants
     }
 
-    /// Returns the published edits that are not yet seen or saved.
+    /// Returns the published edits that have not yet been echoed on the channel or saved.
     pub fn in_flight(&self) -> &InFlightEdits {
         &self.in_flight
     }
@@ -538,10 +539,10 @@ impl Room {
 
 /// How to relay an update from the channel.
 enum Relay {
-    /// The original payload.
+    /// Relay the original payload unchanged.
     Unchanged,
-    /// Relay this update instead, either because clients without the same checks would diverge on the
-    /// original, or because other updates were waiting for it.
+    /// Relay this update instead of the original. This is needed if the original would cause clients that do
+    /// not perform the same checks to diverge, or if it unblocked other pending updates.
     Instead(Vec<u8>),
     /// Do not relay the update.
     Nothing,

@@ -154,7 +154,7 @@ async fn read_only_client_is_warned_only_once() {
 }
 
 #[tokio::test]
-async fn malicious_edit_is_rejected_before_reaching_others() {
+async fn malicious_edit_is_rejected_before_reaching_other_clients() {
     let (mut room, now) = room();
     let (mallory, ana) = (Outbox::new(), Outbox::new());
     let author = room.join(mallory.clone(), false).unwrap();
@@ -176,7 +176,7 @@ async fn malicious_edit_is_rejected_before_reaching_others() {
 }
 
 #[tokio::test]
-async fn presence_is_removed_on_leave_and_sent_on_join() {
+async fn presence_is_sent_when_a_client_joins_and_removed_when_it_leaves() {
     let (mut room, now) = room();
     let author = room.join(Outbox::new(), false).unwrap();
     let update = Bytes::from_static(&[1, 5, 0, 2, b'{', b'}']);
@@ -226,7 +226,7 @@ async fn caret_moves_are_coalesced_per_user() {
 }
 
 #[tokio::test]
-async fn missed_edits_are_relayed_once_after_log_read() {
+async fn missed_edits_are_relayed_once_after_reading_the_log() {
     let (mut room, now) = room();
     let outbox = Outbox::new();
     room.join(outbox.clone(), false).unwrap();
@@ -242,7 +242,7 @@ async fn missed_edits_are_relayed_once_after_log_read() {
 }
 
 #[tokio::test]
-async fn lost_local_edit_is_relayed_on_log_read_or_timeout() {
+async fn lost_local_edit_is_relayed_after_reading_the_log_or_timing_out() {
     let (mut room, now) = room();
     let (ana, ben) = (Outbox::new(), Outbox::new());
     let author = room.join(ana, false).unwrap();
@@ -328,7 +328,7 @@ async fn edit_with_missing_dependency_triggers_log_read() {
 }
 
 #[tokio::test]
-async fn later_save_detects_unlogged_edit() {
+async fn next_save_detects_edit_missing_from_the_log() {
     let (mut room, now) = room();
     let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| type_text(&ben, letter).update);
@@ -400,7 +400,7 @@ async fn client_that_sends_an_invalid_edit_is_disconnected() {
 }
 
 #[tokio::test]
-async fn full_room_rejects_clients_and_full_document_rejects_edits() {
+async fn enforces_client_limit_and_document_size_limit() {
     let (mut room, now) = room_with_weight(WEIGHT_MAX);
     let ana = Outbox::new();
     let author = room.join(ana.clone(), false).unwrap();
@@ -425,7 +425,7 @@ async fn full_room_rejects_clients_and_full_document_rejects_edits() {
 }
 
 #[tokio::test]
-async fn first_large_edit_wins_when_only_one_fits() {
+async fn second_large_edit_is_rejected_if_it_would_exceed_the_size_limit() {
     let (mut room, now) = room_with_weight(WEIGHT_MAX - 100_000);
     let outboxes = [Outbox::new(), Outbox::new()];
     let [ana, ben] = outboxes.clone().map(|outbox| room.join(outbox, false).unwrap());
@@ -559,7 +559,7 @@ async fn pending_edit_is_not_relayed_until_applied() {
 }
 
 #[tokio::test]
-async fn pending_update_overflow_forces_reload() {
+async fn too_many_pending_updates_force_a_reload() {
     for is_heard in [true, false] {
         let (mut room, now) = room();
         let doc = Doc::with_client_id(1);

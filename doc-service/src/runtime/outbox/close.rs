@@ -18,19 +18,21 @@ pub enum CloseReason {
     TooSlow,
     /// 1013: the client is sending a large message too slowly, which blocks other clients.
     SlowMessage,
-    /// 1013: edits cannot be logged right now. The client keeps them and reconnects. Holds the cause.
+    /// 1013: edits cannot be written to the log right now. The client keeps its edits and reconnects.
+    /// Contains the cause.
     ClusterAway(String),
     /// 1013: a service limit was reached. The web app matches on the message prefix.
     Full(&'static str),
-    /// 4400: not a y-protocols message, or its update is malformed or malicious. Holds the reason.
+    /// 4400: the message is not a y-protocols message, or its update is malformed or malicious. Contains the
+    /// reason.
     Refused(String),
-    /// 4401: the client's token is missing, invalid or no longer valid. Holds the reason.
+    /// 4401: the client's token is missing, invalid, or no longer accepted. Contains the reason.
     NoRight(String),
     /// 4403: the client is read-only.
     ReadOnly,
-    /// 4403: the request is outside the scope of the client's token. Holds the reason.
+    /// 4403: the request is outside the scope of the client's token. Contains the reason.
     Elsewhere(String),
-    /// 4404: the URL does not identify a document. Holds the reason.
+    /// 4404: the URL does not identify a document. Contains the reason.
     BadAddress(String),
     /// 4410: the document was deleted.
     Deleted,
@@ -38,7 +40,7 @@ pub enum CloseReason {
     TooBig(&'static str, usize),
     /// 4415: the client sent a text frame, but the protocol has only binary frames.
     NotBinary,
-    /// 4422: the document's data in the cluster is unreadable. Holds the reason.
+    /// 4422: the document's data in the cluster is unreadable. Contains the reason.
     Damaged(String),
 }
 
@@ -120,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn message_fits_close_frame_and_stays_valid_utf8() {
+    fn close_reason_fits_in_a_close_frame_and_is_valid_utf8() {
         let words = CloseReason::Refused("é".repeat(100)).message();
         assert!(words.len() <= WORDS_BYTES_MAX && words.ends_with('é'));
     }

@@ -1,8 +1,8 @@
 //! A client's outgoing message queue. The room fills it, and the client's task drains it.
 //!
-//! A room never waits for a client. A slow reader's outbox fills up and closes itself with a reason, without
-//! affecting other clients. Only the latest awareness states are queued, so remote carets cannot fill the
-//! outbox.
+//! A room never waits for a client. If a client reads too slowly, its outbox fills up and is closed with a
+//! close reason, without affecting other clients. Only the latest awareness states are queued, so other
+//! users' cursor movements cannot fill the outbox.
 //!
 //! # Layout
 //!
@@ -108,8 +108,8 @@ impl Outbox {
         self.shared.received.load(Ordering::Relaxed)
     }
 
-    /// Queues messages, in order. Returns false if the outbox is closed. A full outbox closes itself as
-    /// [`CloseReason::TooSlow`].
+    /// Queues messages in order. Returns false if the outbox is closed. If the outbox is full, it is closed
+    /// with [`CloseReason::TooSlow`].
     ///
     /// The outbox only counts as full once more than [`OUTBOX_BYTES_MAX`] bytes are queued, so an empty
     /// outbox accepts a message of any size.
@@ -159,7 +159,8 @@ impl Outbox {
         self.shared.filled.notify_one();
     }
 
-    /// Signals the writer to close the connection, and drops all queued messages. The first reason wins.
+    /// Signals the writer to close the connection, and drops all queued messages. If this is called more than
+    /// once, the first reason is used.
     pub fn close(&self, reason: CloseReason) {
         self.shared.queue.lock().close(reason);
         self.shared.filled.notify_one();
@@ -250,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn client_that_keeps_up_stays_connected() {
+    fn client_that_reads_fast_enough_stays_connected() {
         let outbox = Outbox::new();
         let message = Bytes::from(vec![0; 2 * OUTBOX_BYTES_MAX]);
         for _ in 0..3 {

@@ -15,7 +15,7 @@ pub enum CatalogError {
     /// A document with this id already exists.
     #[error("document {0} already exists")]
     Exists(DocumentId),
-    /// The request is invalid. Holds the reason.
+    /// The request is invalid. Contains the reason.
     #[error("{0}")]
     Refused(String),
     /// The document's data in the cluster is unreadable.
@@ -24,7 +24,7 @@ pub enum CatalogError {
     /// Too many concurrent document reads.
     #[error("the service is busy loading documents: try again in a moment")]
     Busy,
-    /// The search index is not ready or has failed. The message says which.
+    /// The search index is not ready or has failed. See the message for details.
     #[error("{0}")]
     Search(String),
     /// The document exceeds the per-document memory limit, given in bytes.

@@ -23,10 +23,11 @@ use crate::store::webhooks::Webhooks;
 /// Alphabet for generated ids. It excludes lookalike characters, and also vowels so that ids cannot spell
 /// words.
 const ID_LETTERS: &[u8] = b"23456789bcdfghjkmnpqrstvwxyz";
-/// 28^16 is more than 2^76, so ids cannot be guessed and do not collide.
+/// Length of a generated id. There are 28^16 possible ids (more than 2^76), so they cannot be guessed and do
+/// not collide.
 const ID_LENGTH: usize = 16;
 
-/// A cluster's documents. Checks each request against the limits.
+/// The catalog of documents in a cluster. Validates each request against the limits.
 #[derive(Debug, Clone)]
 pub struct Catalog {
     /// The webhooks notified when a document is created, changed or deleted.
@@ -104,7 +105,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Fails if the cluster request fails.
     pub async fn adopt(&self, id: &DocumentId) -> Result<(), CatalogError> {
         let meta = Meta::default_for(id, now_ms());
         if self.documents.create(&meta, Vec::new()).await? {
@@ -167,7 +168,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// The document is missing, the name is invalid, or the cluster fails.
+    /// Fails if the document is missing, the name is invalid, or a cluster request fails.
     pub async fn move_to_folder(&self, mut meta: Meta, name: &str) -> Result<Meta, CatalogError> {
         meta.folder = normalize_folder(name)?;
         self.set(meta.clone(), "folder", &meta.folder).await
@@ -177,7 +178,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// The document is missing, or the cluster fails.
+    /// Fails if the document is missing or a cluster request fails.
     pub async fn share(&self, meta: Meta, sharing: Sharing) -> Result<Meta, CatalogError> {
         let json = sharing.to_json();
         self.set(Meta { sharing: Some(sharing), ..meta }, "sharing", &json).await
@@ -254,7 +255,7 @@ fn normalize_folder(name: &str) -> Result<String, CatalogError> {
 ///
 /// # Errors
 ///
-/// The limit is too high.
+/// Fails if the limit is too high.
 pub fn checked_limit(limit: Option<usize>) -> Result<usize, CatalogError> {
     let why = || format!("limit must be at most {DOCUMENTS_LISTED_MAX}: use offset to fetch more");
     Some(limit.unwrap_or(DOCUMENTS_LISTED_MAX))
@@ -266,7 +267,7 @@ pub fn checked_limit(limit: Option<usize>) -> Result<usize, CatalogError> {
 ///
 /// # Errors
 ///
-/// The name is invalid.
+/// Fails if the name is invalid.
 pub fn validate_workspace(name: Option<String>) -> Result<String, CatalogError> {
     let name = name.unwrap_or_else(|| DEFAULT_WORKSPACE.to_owned());
     let refused = |c: char| matches!(c, '{' | '}') || c.is_whitespace() || c.is_control();

@@ -25,7 +25,7 @@ pub struct HistoryProgress {
     replay_bytes: usize,
 }
 
-/// The entries that a save replaces with a state.
+/// The log entries that a save compacts into a new state.
 #[derive(Debug, Default)]
 pub struct TrimmedLog {
     /// The position of the old state.

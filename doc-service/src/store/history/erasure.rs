@@ -18,7 +18,8 @@ const ERASE: &str = "erase";
 /// Directory with an empty object for each revoked link, session and member.
 pub const REVOKED: &str = "revoked";
 
-/// Minimum interval between rewrites, in milliseconds. A rewrite writes all of a node's data.
+/// Minimum interval between rewrites, in milliseconds. Rewrites are expensive because they write out all of a
+/// node's data.
 const REWRITE_DISTANCE_MS: u64 = 5 * 60_000;
 
 impl HistoryStore {
@@ -37,7 +38,8 @@ impl HistoryStore {
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or a node rejects the request. The next call retries.
+    /// Fails if the store is unavailable or a node rejects the request. The rewrite is retried on the next
+    /// call.
     pub async fn erase(&self) -> Result<(), CatalogError> {
         let asked = self.store.list(ERASE).await?;
         if asked.is_empty()

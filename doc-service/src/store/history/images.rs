@@ -16,11 +16,11 @@ fn object_name(meta: &Meta, name: &str) -> String {
 }
 
 impl HistoryStore {
-    /// Stores an image for a text document. `picture` was parsed from `bytes`.
+    /// Stores an image for a text document. `picture` must be the result of parsing `bytes`.
     ///
     /// # Errors
     ///
-    /// The document already has [`PICTURES_MAX`] images, or the store is unavailable.
+    /// Fails if the document already has [`PICTURES_MAX`] images or the store is unavailable.
     pub async fn add_image(
         &self,
         meta: &Meta,
@@ -34,11 +34,11 @@ impl HistoryStore {
         self.store.put(&object_name(meta, &picture.name), bytes).await
     }
 
-    /// Returns an image's bytes, or `None` if the document has none with this name.
+    /// Returns an image's bytes, or `None` if the document has no image with this name.
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or the object is corrupt.
+    /// Fails if the store is unavailable or the object is corrupt.
     pub async fn image(&self, meta: &Meta, name: &str) -> Result<Option<Bytes>, CatalogError> {
         match DocumentImage::media_type_of(name) {
             Some(_) => self.store.get(&object_name(meta, name)).await,
@@ -51,7 +51,7 @@ impl HistoryStore {
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or an object is corrupt.
+    /// Fails if the store is unavailable or an object is corrupt.
     pub async fn copy_images(&self, from: &Meta, to: &Meta, source: &str) -> Result<(), CatalogError> {
         if !source.contains("pictures/") {
             return Ok(());

@@ -1,8 +1,8 @@
-//! History parts: runs of log entries, and full states between them.
+//! The parts that make up a history: sequences of log entries, interspersed with full document states.
 //!
-//! A part's name contains its positions, 32 hex digits each: `FROM-TO.edits` or `AT.state`. A state is one
-//! Yjs v1 update. Edits are a lib0-encoded list of milliseconds since the previous entry, sequence number,
-//! author and update.
+//! A part's name contains its log positions, each written as 32 hex digits: `FROM-TO.edits` or `AT.state`. A
+//! state is a single Yjs v1 update. Edits are stored as a lib0-encoded list in which each entry has the time
+//! since the previous entry (in milliseconds), a sequence number, an author, and an update.
 
 use std::fmt;
 
@@ -23,7 +23,7 @@ pub(super) enum HistoryPart {
 }
 
 impl HistoryPart {
-    /// Parses a part name. Returns `None` for any other name.
+    /// Parses a part name. Returns `None` if the string is not a valid part name.
     pub(super) fn from_name(name: &str) -> Option<HistoryPart> {
         let position = |digits| Some(LogId::from_bytes(u128::from_str_radix(digits, 16).ok()?.to_be_bytes()));
         if let Some(at) = name.strip_suffix(".state") {

@@ -21,7 +21,7 @@ pub(super) fn open(bucket: &str, prefix: &str) -> Result<Box<dyn ObjectStore>, F
     Ok(Box::new(PrefixStore::new(s3, prefix)))
 }
 
-/// Sends requests for `object_store`, whose own client would add a second HTTP and TLS stack.
+/// HTTP transport for `object_store`. The crate's built-in client would pull in a second HTTP and TLS stack.
 #[derive(Debug)]
 struct Transport;
 

@@ -76,7 +76,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// The directory cannot be created, or the S3 variables are invalid.
+    /// Fails if the directory cannot be created or the S3 variables are invalid.
     pub fn open(address: &StoreAddress) -> Result<Store, Failure> {
         let objects: Box<dyn ObjectStore> = match address {
             StoreAddress::Folder(path) => {
@@ -106,7 +106,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// The store is unavailable.
+    /// Fails if the store is unavailable.
     pub async fn put(&self, name: &str, bytes: Bytes) -> Result<(), CatalogError> {
         let packed = run_blocking(move || {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
@@ -120,7 +120,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or the object is corrupt.
+    /// Fails if the store is unavailable or the object is corrupt.
     pub async fn get(&self, name: &str) -> Result<Option<Bytes>, CatalogError> {
         let read = async { self.objects.get(&name.into()).await?.bytes().await };
         let Some(packed) = self.request(async { ignore_not_found(read.await) }).await? else {
@@ -136,11 +136,11 @@ impl Store {
         Ok(Some(unpacked.await.map_err(damaged)?.into()))
     }
 
-    /// Returns the sorted names under a directory, relative to it.
+    /// Lists the objects under a directory. The names are sorted and relative to that directory.
     ///
     /// # Errors
     ///
-    /// The store is unavailable.
+    /// Fails if the store is unavailable.
     pub async fn list(&self, folder: &str) -> Result<Vec<String>, CatalogError> {
         let (mut found, mut names) = (self.objects.list(Some(&folder.into())), Vec::new());
         while let Some(object) = self.request(found.try_next()).await? {
@@ -154,7 +154,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// The store is unavailable.
+    /// Fails if the store is unavailable.
     pub async fn delete(&self, name: &str) -> Result<(), CatalogError> {
         self.request(async { ignore_not_found(self.objects.delete(&name.into()).await) }).await.map(drop)
     }

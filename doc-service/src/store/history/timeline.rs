@@ -38,7 +38,7 @@ impl HistoryStore {
     ///
     /// # Errors
     ///
-    /// The cluster or the store is unavailable.
+    /// Fails if the cluster or the store is unavailable.
     pub async fn timeline(&self, meta: &Meta) -> Result<Timeline<'_>, CatalogError> {
         // Read the storage locations in the order that entries move through them, so that no entry is missed.
         let CatchUp { state, entries, position } = DocumentClient::new(&self.client, &meta.id).load().await?;
@@ -68,11 +68,12 @@ impl HistoryStore {
 }
 
 impl Timeline<'_> {
-    /// Returns the document as of an entry, or `None` if the history has no such position.
+    /// Returns the document as it was at the given log entry, or `None` if that position is not in the
+    /// history.
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or a part is corrupt or missing.
+    /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn content(&self, at: LogId) -> Result<Option<CatchUp>, CatalogError> {
         let Some(start) = self.start_for(at) else {
             return if self.edits().any(|(from, to)| from < at && at <= to) {
@@ -91,7 +92,7 @@ impl Timeline<'_> {
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or a part is corrupt or missing.
+    /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn read_range(&self, since: LogId, until: LogId) -> Result<CatchUp, CatalogError> {
         let first =
             self.starts().into_iter().chain(self.edits().map(|(from, _)| from)).min().unwrap_or(LogId::START);
@@ -100,7 +101,7 @@ impl Timeline<'_> {
         self.replay(start.filter(|start| *start >= first).unwrap_or(first), until).await
     }
 
-    /// Returns the state to replay from to reach a position.
+    /// Returns the state at which replay should start in order to reach the given position.
     fn start_for(&self, at: LogId) -> Option<LogId> {
         let starts: BTreeSet<LogId> =
             self.states().chain([LogId::START]).filter(|start| *start <= at).collect();
@@ -152,8 +153,8 @@ impl Timeline<'_> {
         })
     }
 
-    /// Returns the positions of states with no preceding edits: the start of the history, and the ends of
-    /// gaps.
+    /// Returns the positions of states that have no preceding edits. These occur at the start of the history
+    /// and after each gap.
     pub(super) fn starts(&self) -> Vec<LogId> {
         self.states().filter(|at| !self.edits().any(|(from, to)| from < *at && *at <= to)).collect()
     }

@@ -22,7 +22,7 @@ const KEPT_MS: u64 = TRASH_DAYS * 24 * 3_600_000;
 ///
 /// # Errors
 ///
-/// The id is corrupt.
+/// Fails if the id is corrupt.
 pub fn restored_meta(trashed: &TrashedDocument, now_ms: u64) -> Result<Meta, CatalogError> {
     let TrashedDocument { id, kind, title, workspace, folder, sharing, created, keep_deleted, .. } =
         trashed.clone();
@@ -40,7 +40,7 @@ impl HistoryStore {
     ///
     /// # Errors
     ///
-    /// The cluster or the store is unavailable.
+    /// Fails if the cluster or the store is unavailable.
     pub async fn put_in_trash(&self, meta: &Meta, by: Author, now_ms: u64) -> Result<(), CatalogError> {
         let timeline = self.timeline(meta).await?;
         self.put_all(&timeline.folder, &timeline.recent).await?;
@@ -69,7 +69,7 @@ impl HistoryStore {
     ///
     /// # Errors
     ///
-    /// The cluster or the store is unavailable.
+    /// Fails if the cluster or the store is unavailable.
     pub async fn list_trash(
         &self,
         id: Option<&DocumentId>,
@@ -92,7 +92,7 @@ impl HistoryStore {
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or a part is corrupt or missing.
+    /// Fails if the store is unavailable or a part is corrupt or missing.
     pub async fn last_content(&self, trashed: &TrashedDocument) -> Result<CatchUp, CatalogError> {
         let end = trashed.version.parse().map_err(corruption_error)?;
         let timeline =
@@ -104,7 +104,8 @@ impl HistoryStore {
     ///
     /// # Errors
     ///
-    /// The cluster or the store is unavailable. The document stays listed.
+    /// Fails if the cluster or the store is unavailable. In that case, the document is still listed in the
+    /// trash.
     pub async fn remove_from_trash(&self, trashed: &TrashedDocument) -> Result<(), CatalogError> {
         if !self.is_alive(trashed).await? {
             self.schedule_erase().await?;

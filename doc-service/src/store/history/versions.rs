@@ -32,12 +32,12 @@ const PERIOD_MS: u64 = 15 * 60_000;
 /// Maximum gap between entries of the same action, in milliseconds.
 const ACTION_MS: u64 = 5_000;
 
-/// The minimum number of characters in a large deletion.
+/// Minimum number of characters for a deletion to count as large.
 const LARGE_LETTERS: u64 = 20;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
-/// The annotation on an entry without an edit. Stored in the author field.
+/// An annotation for a log entry that contains no edit. It is stored in the entry's author field.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marker {
     /// The reason for creating a version at this entry, if a version was requested.
@@ -67,7 +67,7 @@ impl Marker {
     }
 }
 
-/// An entry, without its update.
+/// A summary of a log entry that omits the update itself.
 #[derive(Debug, Clone, PartialEq)]
 struct EntrySummary {
     id: LogId,
@@ -97,7 +97,7 @@ impl Timeline<'_> {
     ///
     /// # Errors
     ///
-    /// The store is unavailable, or a part is corrupt.
+    /// Fails if the store is unavailable or a part is corrupt.
     pub async fn versions(
         &self,
         meta: &Meta,
@@ -256,7 +256,7 @@ impl VersionSelector {
         self.authors.extend(step.author.as_ref().filter(is_new).cloned());
     }
 
-    /// Creates a version at the last edit, unless there already is one.
+    /// Creates a version at the last edit, unless that edit already has a version.
     fn close(&mut self, reason: VersionReason) {
         if let Some(last) = self.last {
             self.add(last, reason, None);
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_are_created_at_pauses_and_before_large_deletions() {
+    fn versions_are_created_when_editing_pauses_and_before_large_deletions() {
         let mut text = TextDocument::new(1).unwrap();
         let mut splice = |deleted, letters: &str| text.splice(0, deleted, letters, 0).unwrap().unwrap();
         let entries = vec![

@@ -11,9 +11,9 @@ use crate::auth::Claims;
 /// A per-user mark on a document. If tokens are not required, everyone counts as the same user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DocumentMark {
-    /// The user starred it.
+    /// The user starred the document.
     Star,
-    /// The user opened it.
+    /// The user opened the document.
     Opened,
 }
 
@@ -22,7 +22,7 @@ impl DocumentMark {
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Fails if the cluster request fails.
     pub async fn list(self, client: &Client, claims: &Claims) -> Result<Vec<DocumentId>, ClientError> {
         match client.call(Command::new("ZREVRANGE").key(self.key(claims)).int(0).int(-1)).await {
             Err(error) if error.is_corruption() => Ok(Vec::new()),
@@ -35,11 +35,11 @@ impl DocumentMark {
         }
     }
 
-    /// Sets or removes the mark, evicting the oldest if there are too many.
+    /// Sets or removes the mark. If the user has too many marks, the oldest is evicted.
     ///
     /// # Errors
     ///
-    /// The cluster request fails.
+    /// Fails if the cluster request fails.
     pub async fn set(
         self,
         client: &Client,

@@ -38,7 +38,7 @@ use crate::store::comments;
 /// How long a search waits for the index.
 const INDEX_DEADLINE: Duration = Duration::from_secs(25);
 
-/// Finds documents.
+/// Handles document listing and search.
 #[derive(Debug)]
 pub struct DocumentFinder {
     client: Client,
@@ -78,7 +78,7 @@ impl DocumentFinder {
     ///
     /// # Errors
     ///
-    /// The query is too long, the index is not ready in time, or the cluster fails.
+    /// Fails if the query is too long, the index is not ready in time, or a cluster request fails.
     pub async fn list(
         &self,
         claims: &Claims,
@@ -142,11 +142,11 @@ impl DocumentFinder {
         Ok(listed)
     }
 
-    /// Returns the documents of a workspace that the cluster cannot read.
+    /// Returns the documents in a workspace whose data cannot be read from the cluster.
     ///
     /// # Errors
     ///
-    /// The cluster fails, or the list itself is corrupt.
+    /// Fails if a cluster request fails or the document list itself is corrupt.
     pub async fn unreadable_documents(&self, workspace: &str) -> Result<Vec<DocumentId>, CatalogError> {
         let known = self.workspace(workspace).mirror.lock().await.refresh(&self.client, workspace).await?;
         Ok(known.iter().filter(|it| it.meta.damaged).map(|it| it.meta.id.clone()).collect())

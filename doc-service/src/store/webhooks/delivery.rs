@@ -1,4 +1,4 @@
-//! Signs and sends the messages of one webhook (Standard Webhooks 1.0, symmetric signature).
+//! Signs and sends a webhook's messages, using the symmetric signature scheme from Standard Webhooks 1.0.
 
 use std::convert::Infallible;
 
@@ -18,7 +18,7 @@ use crate::runtime::fetch::{Failure, fetch};
 /// Polling interval for an empty queue.
 const POLL_EVERY: Duration = Duration::from_secs(1);
 
-/// Delivers messages until dropped.
+/// Delivers messages until the future is dropped.
 pub(super) async fn run(client: Client, webhook: Webhook) -> Infallible {
     let queue = DeliveryQueue::new(&client, &webhook.id);
     loop {

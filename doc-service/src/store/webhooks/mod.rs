@@ -34,7 +34,7 @@ use crate::runtime::announce;
 /// Key of the hash that maps webhook ids to JSON.
 const KEY: &str = "docs:{webhooks}:all";
 
-/// Secret prefix (Standard Webhooks). The Base64 key follows.
+/// The prefix that precedes the Base64-encoded key in a secret, as defined by Standard Webhooks.
 const SECRET_PREFIX: &str = "whsec_";
 
 /// Interval for reloading webhooks, in case a notification is lost.
@@ -71,7 +71,7 @@ pub struct CreateWebhookRequest {
 pub struct WebhookStatus {
     #[serde(flatten)]
     webhook: Webhook,
-    /// Number of entries in its queue.
+    /// Number of entries in the webhook's delivery queue.
     waiting: u64,
     /// Time and reason of the last failed attempt.
     last_failure: Option<String>,
@@ -94,7 +94,7 @@ pub enum EventType {
 /// Reasons why a webhook cannot be added.
 #[derive(Debug, thiserror::Error)]
 pub enum WebhookError {
-    /// An invalid request field: its name and the reason.
+    /// A request field is invalid. Contains the field name and the reason.
     #[error("{1}")]
     Invalid(&'static str, String),
     /// There are too many webhooks.
@@ -105,11 +105,11 @@ pub enum WebhookError {
     Cluster(#[from] ClientError),
 }
 
-/// The webhooks of a cluster.
+/// The webhooks registered in a cluster.
 #[derive(Debug)]
 pub struct Webhooks {
     client: Client,
-    /// The cached webhooks. If there are none, a save needs no extra request.
+    /// The cached webhooks. When no webhooks are registered, the cache avoids an extra request on each save.
     known: Mutex<Arc<[Webhook]>>,
     outdated: Notify,
 }
@@ -120,11 +120,11 @@ impl Webhooks {
         Webhooks { client, known: Mutex::default(), outdated: Notify::new() }
     }
 
-    /// Adds a webhook. Returns it with its secret.
+    /// Adds a webhook and returns it, including its signing secret.
     ///
     /// # Errors
     ///
-    /// The URL is invalid, there are too many webhooks, or the cluster is unavailable.
+    /// Fails if the URL is invalid, there are too many webhooks, or the cluster is unavailable.
     pub async fn add(
         &self,
         CreateWebhookRequest { url, events }: CreateWebhookRequest,
@@ -157,7 +157,7 @@ impl Webhooks {
     ///
     /// # Errors
     ///
-    /// The cluster is unavailable.
+    /// Fails if the cluster is unavailable.
     pub async fn list(&self) -> Result<Vec<WebhookStatus>, ClientError> {
         let mut listed = Vec::new();
         for webhook in self.read().await? {
@@ -172,7 +172,7 @@ impl Webhooks {
     ///
     /// # Errors
     ///
-    /// The cluster is unavailable.
+    /// Fails if the cluster is unavailable.
     pub async fn remove(&self, id: &str) -> Result<bool, ClientError> {
         if self.client.call(Command::new("HDEL").key(KEY).arg(id)).await?.as_int() != Some(1) {
             return Ok(false);

@@ -12,7 +12,7 @@ use crate::support::fixture::service_on;
 use crate::support::team::{TestUser, stage};
 use crate::support::tokens::write_keys;
 
-/// Shorter than the service's periodic notification interval.
+/// The timeout for these tests. It is shorter than the service's periodic notification interval.
 const DEADLINE: Duration = Duration::from_secs(40);
 
 struct Watcher(WebSocketStream<TcpStream>);

@@ -76,7 +76,7 @@ async fn resp_only_client_manages_documents(stage: ServiceFixture) {
 }
 
 #[test]
-fn only_one_instance_replies() {
+fn only_one_service_instance_replies_to_a_request() {
     let stage = ServiceFixture::ours();
     let _second = service_on(&stage.cluster, &[]);
     let (mut publisher, mut listener) = (stage.cluster.node(0).wire(), stage.cluster.node(1).wire());

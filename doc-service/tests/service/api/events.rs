@@ -1,4 +1,5 @@
-//! Change notifications for API clients without Yjs: events and webhooks (`docs/building/http-api.md`).
+//! Tests server-sent events and webhooks, which report changes to API clients that do not use Yjs
+//! (`docs/building/http-api.md`).
 
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::net::TcpStream;
@@ -32,7 +33,7 @@ impl Events {
         ))
     }
 
-    /// Returns the next event and, separately, its id.
+    /// Returns the next event along with its id.
     pub(super) fn next(&mut self) -> (Value, Value) {
         let mut id = Value::Null;
         loop {
@@ -106,7 +107,7 @@ async fn receive(socket: &mut WebSocketStream<TcpStream>) -> Value {
 }
 
 #[tokio::test]
-async fn plain_websocket_sends_commands_and_receives_computed_values() {
+async fn plain_websocket_client_sends_commands_and_receives_computed_values() {
     let stage = ServiceFixture::ours();
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
     let stream = TcpStream::connect(&stage.address()).await.unwrap();

@@ -17,7 +17,7 @@ const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples");
 const STATUSES: [&str; 5] = ["Scheduled", "Delayed", "Boarding", "In the air", "Landed"];
 
 #[test]
-fn python_example_follows_spreadsheet_across_restart() {
+fn python_example_keeps_receiving_spreadsheet_changes_after_restart() {
     let mut stage = ServiceFixture::ours();
     let put = |stage: &ServiceFixture, values| {
         request(&stage.service, "PUT", "/documents/shop/values/A1", Some(json!({ "values": [values] })));
@@ -59,7 +59,7 @@ fn tiptap_example_works_end_to_end() {
 }
 
 #[test]
-fn flight_board_stays_consistent_during_failover() {
+fn flight_board_example_stays_consistent_during_failover() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 1), &[]);
     let nodes = stage.cluster.addresses();
     let run = |script: &str, option: &str| {

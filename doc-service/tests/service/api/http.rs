@@ -66,7 +66,7 @@ fn creating_a_duplicate_document_returns_conflict() {
 }
 
 #[test]
-fn title_can_be_any_single_line_within_limit() {
+fn title_can_be_any_single_line_within_the_length_limit() {
     let stage = ServiceFixture::ours();
     let service = &stage.service;
     let body = |title: &str| Some(json!({ "kind": "text", "title": title }));

@@ -1,4 +1,4 @@
-//! API reads and writes over plain HTTP: `docs/building/http-api.md`.
+//! Tests reading and writing through the plain HTTP API (`docs/building/http-api.md`).
 
 mod changes;
 mod control;
@@ -55,7 +55,7 @@ fn etag(answer: &TestResponse) -> &str {
 }
 
 #[test]
-fn guide_commands_print_documented_output() {
+fn commands_in_the_guide_print_the_documented_output() {
     let cluster = Cluster::ours(3, 0);
     let objects = new_object_store(cluster.dir().path());
     let stage = ServiceFixture::on(cluster, &["--objects", &objects]);
@@ -171,7 +171,7 @@ fn etags_and_idempotency_keys_prevent_duplicate_writes() {
 }
 
 #[tokio::test]
-async fn put_preserves_text_typed_since_the_last_read() {
+async fn put_request_preserves_text_typed_since_the_last_read() {
     let stage = setup();
     put(&stage.service, "plan/content", "text/markdown", "# Plan\n\nWe meet on Monday.\n");
     let mut ana = Ws::join(&stage.address(), "plan").await;
@@ -210,7 +210,7 @@ fn file_upload_replaces_spreadsheet() {
 }
 
 #[test]
-fn put_preserves_edits_from_another_instance() {
+fn put_request_preserves_edits_from_another_instance() {
     let stage = setup();
     let (one, other) = (&stage.service, service_on(&stage.cluster, &[]));
     put(one, "plan/content", "text/plain", "Monday: tea\nTuesday: cake\n");

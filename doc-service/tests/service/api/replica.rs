@@ -134,7 +134,7 @@ fn both_export_routes_return_the_same_bytes() {
 }
 
 #[test]
-fn exported_random_values_match_displayed_ones() {
+fn exported_random_numbers_match_the_displayed_values() {
     let stage = setup(&[]);
     write(&stage.service, "shop/values/A1", &[], json!({ "values": [["=RAND()"]] }));
     let seen = read(&stage.service, "shop/content?as=csv").body;

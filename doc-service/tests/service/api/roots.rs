@@ -1,4 +1,5 @@
-//! Tests listing, removing and rejecting document data other than its text or sheets.
+//! Tests listing, removing, and rejecting data that is stored in a document but is not part of its text or
+//! sheets.
 
 use rustidocs_runtime::testing::Cluster;
 use serde_json::json;
@@ -21,7 +22,7 @@ fn insert_message(root: &str, letters: &str) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn owner_lists_and_removes_roots_added_by_guest() {
+async fn owner_can_list_and_remove_root_types_added_by_a_guest() {
     let cluster = Cluster::ours(3, 0);
     let options = write_keys(cluster.dir().path());
     let mut stage = ServiceFixture::on(cluster, &options.each_ref().map(String::as_str));
@@ -56,7 +57,7 @@ async fn owner_lists_and_removes_roots_added_by_guest() {
 }
 
 #[tokio::test]
-async fn spreadsheet_rejects_other_roots_with_reason() {
+async fn spreadsheet_rejects_extra_root_types_with_an_error_message() {
     let stage = ServiceFixture::ours();
     let sheet = json!({ "kind": "sheet", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(sheet)).status, 201);
@@ -68,7 +69,7 @@ async fn spreadsheet_rejects_other_roots_with_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn web_app_is_editable_after_extra_roots_are_removed() {
+async fn web_app_allows_editing_after_extra_root_types_are_removed() {
     let stage = ServiceFixture::ours();
     let mut guest = Ws::join(&stage.address(), "notes").await;
     guest.type_in("mine").await;

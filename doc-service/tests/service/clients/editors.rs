@@ -11,7 +11,7 @@ use crate::support::resp::wait_snapshot;
 use crate::support::yjs::Yjs;
 
 #[test]
-fn client_can_collaborate_using_unknown_types() {
+fn clients_can_collaborate_on_unknown_shared_types() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     for document in

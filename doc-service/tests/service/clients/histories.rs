@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::support::yjs::Yjs;
 
-/// Histories per test, in normal and deep runs. There are four tests.
+/// Number of histories that each of the four tests generates, in normal and deep test runs.
 const HISTORIES: (u64, u64) = (28, 112);
 const STEPS: u64 = 60;
 
@@ -73,7 +73,7 @@ fn accepts_yjs_13_histories_in_any_order() {
 }
 
 #[test]
-fn accepts_more_yjs_13_histories_in_any_order() {
+fn accepts_additional_yjs_13_histories_in_any_order() {
     check_histories("yjs", 1_000);
 }
 
@@ -83,6 +83,6 @@ fn accepts_yjs_14_histories_in_any_order() {
 }
 
 #[test]
-fn accepts_more_yjs_14_histories_in_any_order() {
+fn accepts_additional_yjs_14_histories_in_any_order() {
     check_histories("y14", 1_000);
 }

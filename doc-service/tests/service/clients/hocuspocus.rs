@@ -27,12 +27,12 @@ fn setup() -> ServiceFixture {
     ServiceFixture::on(cluster, &options.each_ref().map(String::as_str))
 }
 
-/// Opens the document `notes`, after inserting text into it.
+/// Inserts text into the `notes` document and then opens it.
 fn open(stage: &ServiceFixture, token: &str, text: &str) -> Yjs {
     Yjs::run(&["hocuspocus.mjs", &format!("ws://{}/hocuspocus", stage.address()), "notes", token, text])
 }
 
-/// Creates a token without a name, so each client chooses its own.
+/// Creates a token that has no display name, so each client can choose its own name.
 fn token_with_role(role: &str) -> String {
     token(json!({ "everything": true, "role": role }))
 }
@@ -98,7 +98,7 @@ fn provider_authenticates_and_collaborates_with_y_websocket() {
 }
 
 #[test]
-fn read_only_edits_are_never_acknowledged_as_saved() {
+fn edits_from_read_only_clients_are_never_acknowledged_as_saved() {
     let stage = setup();
     let mut ana = open(&stage, &token_with_role("write"), "Ana");
     ana.wait_synced();
@@ -161,7 +161,7 @@ fn token_refresh_does_not_drop_edits() {
 }
 
 #[test]
-fn unopenable_document_does_not_block_others() {
+fn document_that_fails_to_open_does_not_block_other_documents() {
     let stage = setup();
     let id: DocumentId = "notes".parse().unwrap();
     let mut wire = connect_to_owner(&stage.cluster, "notes");
@@ -197,7 +197,7 @@ async fn size_limits_apply_before_authentication() {
 }
 
 #[test]
-fn initial_sync_can_exceed_unauthenticated_limit() {
+fn initial_sync_can_exceed_the_pre_authentication_size_limit() {
     let (stage, text) = (setup(), "x".repeat(3 * STRANGER_BYTES_MAX));
     let mut ana = open(&stage, &token_with_role("write"), &text);
     ana.wait_synced();
@@ -249,7 +249,7 @@ async fn stateless_messages_are_scoped_to_their_document() {
 }
 
 #[test]
-fn stateless_messages_are_rate_and_size_limited() {
+fn stateless_messages_have_rate_and_size_limits() {
     let stage = setup();
     let (mut ana, mut ben) =
         (open(&stage, &token_with_role("write"), ""), open(&stage, &token_with_role("write"), ""));

@@ -20,7 +20,7 @@ use crate::support::resp::{connect_to_owner, log_length, spublish, wait_snapshot
 use crate::support::ws::{Ws, append_text, new_doc};
 
 #[tokio::test]
-async fn bad_frame_closes_only_its_connection_with_a_reason() {
+async fn invalid_frame_disconnects_only_the_sender_and_reports_why() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     let mut ana = Ws::join(&address, "notes").await;
@@ -192,7 +192,7 @@ async fn flood_of_mutated_updates_leaves_document_intact() {
 }
 
 #[tokio::test]
-async fn inapplicable_edit_is_not_forwarded() {
+async fn edit_that_cannot_be_applied_is_not_forwarded() {
     let stage = ServiceFixture::ours();
     let id: DocumentId = "notes".parse().unwrap();
     let mut listener = connect_to_owner(&stage.cluster, "notes");
@@ -285,7 +285,7 @@ async fn survives_100k_mutated_updates_on_the_channel() {
 }
 
 #[test]
-fn bad_requests_get_error_messages() {
+fn invalid_requests_return_error_messages() {
     let stage = ServiceFixture::ours();
     let long = "x".repeat(201);
     for (method, path, status) in [

@@ -1,5 +1,5 @@
-//! Tests RESP-only clients. The service applies the messages that they publish and the values that they set,
-//! and they receive other clients' edits.
+//! Tests RESP-only clients. The service must apply the messages they publish and the values they set, and
+//! these clients must receive edits made by others.
 
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
@@ -13,12 +13,12 @@ use crate::support::resp::{connect_to_owner, log_length, snapshot, spublish, sto
 use crate::support::ws::{Ws, append_text, new_doc};
 
 #[tokio::test]
-async fn unlogged_message_is_relayed_and_snapshotted_on_redis() {
+async fn message_missing_from_log_is_relayed_and_saved_on_redis() {
     unlogged_message_is_relayed_and_snapshotted(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn unlogged_message_is_relayed_and_snapshotted_on_rustidocs_nodes() {
+async fn message_missing_from_log_is_relayed_and_saved_on_rustidocs_nodes() {
     unlogged_message_is_relayed_and_snapshotted(ServiceFixture::ours()).await;
 }
 
@@ -51,7 +51,7 @@ async fn resp_client_receives_every_edit_after_it_is_logged() {
 }
 
 #[tokio::test]
-async fn resp_client_awareness_is_relayed() {
+async fn awareness_updates_from_resp_clients_are_relayed() {
     let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let presence = Message::Awareness(&[1, 5, 1, 2, b'{', b'}']).encode();
@@ -106,7 +106,7 @@ async fn set_command_is_merged_as_edit(stage: ServiceFixture) {
 }
 
 #[tokio::test]
-async fn typing_survives_script_write_and_restart() {
+async fn typed_text_survives_an_external_write_and_a_restart() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "20ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let (mut wire, mut words) = (connect_to_owner(&stage.cluster, "notes"), String::new());
@@ -137,7 +137,7 @@ async fn typing_survives_script_write_and_restart() {
 }
 
 #[tokio::test]
-async fn watch_based_counter_stays_correct_while_user_types() {
+async fn counter_updated_with_watch_stays_correct_while_a_user_types() {
     let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
     let second = service_on(&stage.cluster, &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;

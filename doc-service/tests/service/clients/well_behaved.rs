@@ -177,7 +177,7 @@ fn reconnect_loop_is_throttled() {
 }
 
 #[tokio::test]
-async fn large_paste_is_paced_for_slow_reader() {
+async fn large_paste_is_sent_gradually_to_a_slow_client() {
     let stage = ServiceFixture::ours();
     let mut ben = Ws::join(&stage.address(), "notes").await;
     let mut ana = Yjs::join(&stage.address(), "notes");

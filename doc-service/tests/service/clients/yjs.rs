@@ -98,7 +98,7 @@ fn presence_is_broadcast_until_client_disconnects() {
 }
 
 #[tokio::test]
-async fn forged_clock_cannot_silence_another_client() {
+async fn forged_clock_cannot_suppress_updates_from_another_client() {
     let stage = ServiceFixture::ours();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "people"), Yjs::join(&address, "people"));
@@ -128,7 +128,7 @@ async fn forged_clock_cannot_silence_another_client() {
 }
 
 #[test]
-fn spreadsheet_map_syncs_and_snapshot_holds_its_values() {
+fn spreadsheet_map_syncs_and_its_values_appear_in_the_snapshot() {
     let stage = ServiceFixture::ours();
     let created = json!({ "kind": "sheet", "title": "Budget", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);

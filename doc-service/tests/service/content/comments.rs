@@ -16,7 +16,7 @@ fn threads(user: &TestUser, id: &str, field: &str) -> Value {
 }
 
 #[test]
-fn suggestion_is_applied_once_and_only_by_a_writer() {
+fn suggestion_is_applied_only_once_and_requires_write_access() {
     let (_stage, root) = stage(&[]);
     let (ana, cleo) = (root.add_member("Ana", "write"), root.add_member("Cleo", "comment"));
     let id = ana.create_text("Plan", "Bring tea on Monday.");
@@ -102,7 +102,7 @@ fn tracks_threads_awaiting_a_reply() {
 }
 
 #[test]
-fn threads_survive_edits_and_restores() {
+fn comment_threads_survive_edits_and_version_restores() {
     let (_stage, root) = stage(&[]);
     let id = root.create_text("Plan", "We meet on Monday.");
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));

@@ -16,7 +16,7 @@ fn send_request(stage: &ServiceFixture, token: &str, request: &str, body: &str) 
 }
 
 #[test]
-fn image_shares_permissions_and_lifetime_of_its_document() {
+fn image_has_the_same_permissions_and_lifetime_as_its_document() {
     let (stage, root) = stage(&[]);
     for id in ["plan", "other"] {
         root.request("POST /documents", json!({ "kind": "text", "id": id }));
@@ -48,7 +48,7 @@ fn image_shares_permissions_and_lifetime_of_its_document() {
 }
 
 #[test]
-fn embedded_range_is_live_and_requires_spreadsheet_access() {
+fn embedded_range_stays_up_to_date_and_requires_spreadsheet_access() {
     let (stage, root) = stage(&[]);
     root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     root.request(

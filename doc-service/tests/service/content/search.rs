@@ -40,7 +40,7 @@ fn search_ignores_word_order_and_respects_permissions() {
 }
 
 #[test]
-fn list_views_are_per_user() {
+fn document_list_views_are_specific_to_each_user() {
     let (_stage, root) = stage(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let (plan, diary) = (ana.create_text("Plan", "one"), ana.create_text("Diary", "two"));

@@ -74,7 +74,7 @@ async fn undo_reverts_only_local_actions() {
 }
 
 #[tokio::test]
-async fn input_follows_its_row_across_concurrent_insert() {
+async fn input_is_applied_to_the_correct_row_after_a_concurrent_insert() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
@@ -108,7 +108,7 @@ async fn formula_references_survive_concurrent_insert() {
 }
 
 #[tokio::test]
-async fn reports_conflict_when_concurrent_move_splits_a_sum() {
+async fn reports_conflict_when_concurrent_move_splits_a_sum_range() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     ana.type_into("A5", "=SUM(A1:A3)").await;
@@ -390,7 +390,7 @@ async fn misbehaving_client_does_not_affect_other_users() {
 }
 
 #[tokio::test]
-async fn only_spreadsheets_can_be_viewed() {
+async fn sheet_view_is_available_only_for_spreadsheets() {
     let stage = stage();
     let address = stage.address();
     let text = json!({ "kind": "text", "id": "notes" });

@@ -10,7 +10,7 @@ use crate::support::ws::Ws;
 
 const NULL: Value = Value::Null;
 
-/// Returns the path of the newest version with this reason.
+/// Returns the path of the newest version that was created for the given reason.
 fn version(user: &TestUser, id: &str, reason: &str) -> String {
     let list = user.get(&format!("/documents/{id}/versions"));
     let found = list["versions"].as_array().unwrap().iter().find(|version| version["reason"] == reason);
@@ -72,7 +72,7 @@ async fn restored_version_reaches_online_and_offline_clients() {
 }
 
 #[test]
-fn changes_are_attributed_and_can_be_reverted_per_link() {
+fn changes_are_attributed_to_their_share_link_and_can_be_reverted() {
     let (_stage, root) = stage(&[]);
     let ana = root.add_member("Ana", "write");
     let id = ana.create_text("Plan", "We meet on Monday at noon.");
@@ -106,7 +106,7 @@ fn changes_are_attributed_and_can_be_reverted_per_link() {
 }
 
 #[test]
-fn revert_keeps_restored_text() {
+fn reverting_changes_by_a_user_keeps_text_that_they_restored() {
     let (_stage, root) = stage(&[]);
     let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
     let named = root.name_version(&id, "First");
@@ -144,7 +144,7 @@ fn version_is_created_before_sorting_a_spreadsheet() {
 }
 
 #[test]
-fn undelete_restores_owner_and_versions_but_not_links() {
+fn restoring_deleted_document_recovers_owner_and_versions_but_not_links() {
     let (_stage, root) = stage(&[]);
     let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
     let id = ana.create_text("Diary", "one");
@@ -173,7 +173,7 @@ fn undelete_restores_owner_and_versions_but_not_links() {
     ana.append(&id, " three");
 }
 
-/// Returns the files under a directory that contain this string, compressed or not.
+/// Returns the files under a directory that contain this string. Compressed files are searched too.
 fn files_containing(path: &Path, letters: &str) -> Vec<String> {
     let inside = std::fs::read_dir(path).into_iter().flatten().flatten();
     let mut found: Vec<String> = inside.flat_map(|entry| files_containing(&entry.path(), letters)).collect();

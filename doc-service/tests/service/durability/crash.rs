@@ -23,7 +23,7 @@ const TYPISTS: u64 = 3;
 /// Number of words that must be saved before the processes are killed, so that the kill happens during
 /// typing.
 const SAVED_MIN: usize = 60;
-/// How long a typist waits for messages between words.
+/// How long a simulated user waits for incoming messages before typing the next word.
 const BETWEEN_WORDS: Duration = Duration::from_millis(3);
 /// Maximum number of words that a simulated user types, after which it only reads. This bounds the size of a
 /// round regardless of machine speed.
@@ -99,7 +99,7 @@ impl TypistThread {
         TypistThread { stop, thread }
     }
 
-    /// Stops the typist. Returns the words that were reported as saved.
+    /// Stops the simulated user and returns the words that were reported as saved.
     fn stop(self) -> Vec<String> {
         self.stop.store(true, Ordering::Relaxed);
         self.thread.join().expect("a typist")
@@ -111,7 +111,7 @@ struct Typist {
     rng: Rng,
     socket: Socket,
     document: TextDocument,
-    /// Words in the order sent, one per edit.
+    /// The typed words, in the order they were sent. Each edit contains one word.
     typed: Vec<String>,
     /// Number of saved words.
     saved: usize,
@@ -128,7 +128,7 @@ impl Typist {
         Typist { name, rng, socket, document, typed: Vec::new(), saved: 0 }
     }
 
-    /// Types until stopped or the service goes down. Returns the saved words.
+    /// Keeps typing until a stop is requested or the service goes down. Returns the saved words.
     fn run(mut self, stop: &AtomicBool, told: &AtomicUsize) -> Vec<String> {
         let (mut alive, mut counted) = (true, 0);
         let deadline = Instant::now() + wait::TIMEOUT;

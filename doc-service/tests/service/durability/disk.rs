@@ -13,7 +13,7 @@ use crate::support::ws::Ws;
 /// The node's file size limit in bytes.
 const ROOM: u64 = 128 * 1024;
 
-/// Size of one edit in bytes. [`EDITS`] of them do not fit.
+/// Size of one edit in bytes, chosen so that [`EDITS`] edits exceed the file size limit.
 const EDIT: usize = 8 * 1024;
 const EDITS: usize = 40;
 
@@ -64,7 +64,7 @@ async fn acknowledged_edits_survive_full_disk_and_restart() {
 }
 
 #[tokio::test]
-async fn edits_wait_for_disk_space_without_disconnecting_author() {
+async fn client_stays_connected_while_its_edits_wait_for_disk_space() {
     // redis-server resumes writes automatically.
     let stage = ServiceFixture::redis();
     let mut ana = fill_disk(&stage).await;

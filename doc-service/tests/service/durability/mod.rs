@@ -1,4 +1,4 @@
-//! Saving under crashes, outages and races.
+//! Tests that edits are saved correctly despite crashes, outages, and race conditions.
 
 mod crash;
 mod disk;

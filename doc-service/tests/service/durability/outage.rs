@@ -11,8 +11,8 @@ use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
 use crate::support::ws::{Ws, append_text, new_doc};
 use crate::support::yjs::Yjs;
 
-/// A `/healthz` timeout like one that a process supervisor would use. It is longer than the service's
-/// internal 2 s timeout to allow for a busy machine, and shorter than the 15 s timeout for pending edits.
+/// A `/healthz` timeout that is typical for a process supervisor. It is longer than the service's internal 2
+/// s timeout to allow for a busy machine, and shorter than the 15 s timeout for pending edits.
 const HEALTH_MAX: Duration = Duration::from_secs(10);
 
 /// Duration of a short outage: longer than the reply timeout (5 s), so connections are dropped, but shorter

@@ -60,7 +60,7 @@ async fn large_state_is_rewritten_only_when_necessary() {
 }
 
 #[tokio::test]
-async fn unlogged_edit_reaches_late_joining_instance() {
+async fn edit_missing_from_log_reaches_an_instance_that_joins_later() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let edit = Message::Update(&append_text(&new_doc(), "not logged")).encode();
@@ -73,7 +73,7 @@ async fn unlogged_edit_reaches_late_joining_instance() {
 }
 
 #[tokio::test]
-async fn wrong_type_at_list_key_does_not_block_saving() {
+async fn saving_succeeds_when_document_list_key_has_the_wrong_type() {
     let stage = ServiceFixture::ours();
     let key = shared::names::workspace_key(shared::names::DEFAULT_WORKSPACE);
     let mut list = stage.cluster.node(stage.cluster.owner_of(&key)).wire();
@@ -90,12 +90,12 @@ async fn wrong_type_at_list_key_does_not_block_saving() {
 }
 
 #[tokio::test]
-async fn saved_ack_covers_exactly_the_sent_edits_on_redis() {
+async fn save_acknowledgment_matches_the_edits_sent_on_redis() {
     saved_ack_covers_exactly_the_sent_edits(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn saved_ack_covers_exactly_the_sent_edits_on_rustidocs_nodes() {
+async fn save_acknowledgment_matches_the_edits_sent_on_rustidocs_nodes() {
     saved_ack_covers_exactly_the_sent_edits(ServiceFixture::ours()).await;
 }
 
@@ -168,7 +168,7 @@ async fn saved_edits_survive_sigkill(cluster: Cluster, save_every: &str) {
 }
 
 #[tokio::test]
-async fn sigterm_saves_open_documents() {
+async fn open_documents_are_saved_on_sigterm() {
     let mut stage = ServiceFixture::on(Cluster::redis(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("last words").await;
@@ -185,7 +185,7 @@ async fn sigterm_saves_open_documents() {
 }
 
 #[tokio::test]
-async fn sigterm_notifies_all_clients() {
+async fn all_clients_are_notified_on_sigterm() {
     let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut clients = Vec::new();
     for number in 0..100 {

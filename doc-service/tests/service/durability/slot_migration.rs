@@ -38,9 +38,9 @@ fn cluster_view(port: u16, since_ms: u64) -> Option<BTreeSet<String>> {
 /// Slot migration method.
 #[derive(Clone, Copy)]
 enum MigrationMethod {
-    /// Key by key, with `redis-cli --cluster reshard`.
+    /// Migrates one key at a time, using `redis-cli --cluster reshard`.
     ByKey,
-    /// As a stream, with `CLUSTER MIGRATESLOTS`.
+    /// Streams the slots, using `CLUSTER MIGRATESLOTS`.
     AsStream,
 }
 

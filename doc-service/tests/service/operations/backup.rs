@@ -13,7 +13,7 @@ use crate::support::team::{TestUser, new_object_store, stage};
 
 const NULL: Value = Value::Null;
 
-/// Runs a program and returns whether it succeeded, and its output.
+/// Runs a program and returns a success flag along with the program's output.
 fn run(program: &str, arguments: &[&str]) -> (bool, String) {
     let output = Command::new(binary::workspace_binary(program)).args(arguments).output().unwrap();
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
@@ -133,7 +133,7 @@ fn removed_member_stays_removed_after_rollback() {
     assert_eq!(ben.try_request("GET /documents", NULL).status, 401);
 }
 
-/// Corrupts this string by flipping one bit, in every slot range file that contains it.
+/// Flips one bit of this string in every slot range file that contains the string.
 fn flip_bit(path: &Path, letters: &[u8]) {
     std::fs::read_dir(path)
         .into_iter()
@@ -152,7 +152,7 @@ fn flip_bit(path: &Path, letters: &[u8]) {
 }
 
 #[test]
-fn corrupt_document_is_reported_at_startup_and_restorable() {
+fn corrupt_document_is_reported_at_startup_and_can_be_restored() {
     let folder = TestDir::new("damage");
     let (data, file) = (folder.path().to_str().unwrap(), folder.path().join("all.zip").display().to_string());
     let mut service = Service::start_standalone(folder.path(), ports::free_port(), &[]);

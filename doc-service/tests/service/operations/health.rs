@@ -26,7 +26,7 @@ fn config_set(wire: &mut BlockingConnection, name: &str, value: &str) {
     assert!(wire.call(&["CONFIG", "SET", name, value]).is_ok(), "{name} {value}");
 }
 
-/// Returns why the service is unhealthy.
+/// Returns the reason why the service is unhealthy.
 fn unhealthy_reason(service: &Service) -> String {
     let health = request(service, "GET", "/healthz", None);
     assert_eq!(health.status, 503, "{health:?}");
@@ -117,7 +117,7 @@ fn document_can_be_deleted_when_memory_is_full() {
 }
 
 #[tokio::test]
-async fn follows_failover_without_cluster_mode() {
+async fn service_handles_failover_without_cluster_mode() {
     let (service, old, folder) = start_standalone(ServerBinary::Redis, &LOG);
     config_set(&mut old.wire(), "repl-diskless-sync-delay", "0");
     let new = TestNode::redis(folder.path(), &LOG);
@@ -137,7 +137,7 @@ async fn follows_failover_without_cluster_mode() {
 }
 
 #[tokio::test]
-async fn works_without_config_permission() {
+async fn service_works_without_access_to_the_config_command() {
     let (mut service, node, _folder) = start_standalone(ServerBinary::Redis, &["--appendonly", "no"]);
     let allow = |right: &str| assert!(node.wire().call(&["ACL", "SETUSER", "default", right]).is_ok());
     allow("-config");
@@ -154,7 +154,7 @@ async fn works_without_config_permission() {
 }
 
 #[test]
-fn health_reports_durability_for_each_fsync_policy() {
+fn health_check_reports_durability_for_each_fsync_policy() {
     let (service, node, _folder) = start_standalone(ServerBinary::Redis, &LOG);
     let mut wire = node.wire();
     let server = wire.call(&["INFO", "server"]).as_str().unwrap().to_owned();

@@ -22,7 +22,7 @@ const DOCUMENTS: [&str; 6] = ["b", "f", "c", "g", "a", "d"];
 
 const TYPING_PAUSE: Duration = Duration::from_millis(300);
 
-/// Saved words, closed connections and the longest wait across all typists.
+/// Results for all simulated users: the saved words, the closed connections, and the longest wait.
 #[derive(Default)]
 struct TypingRecord {
     /// Words reported as saved, per user.
@@ -43,7 +43,7 @@ struct Deployment {
 }
 
 impl Deployment {
-    /// Starts with one machine that holds a document, and scales to three machines while users type.
+    /// Starts with a document on a single machine, then scales to three machines while users are typing.
     fn scale_to_three() -> Deployment {
         let servers = Servers::new(4);
         let ([start], [link], [copy, first, ..]) =

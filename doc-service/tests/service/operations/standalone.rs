@@ -62,7 +62,7 @@ async fn saved_edits_survive_killing_either_process() {
 }
 
 #[tokio::test]
-async fn node_restarts_after_write_failure_once_space_is_free() {
+async fn node_restarts_after_write_failure_once_disk_space_is_available() {
     let (folder, port) = (TestDir::new("alone"), ports::free_port());
     let service = Service::start_standalone(folder.path(), port, &[]);
     let first = node_pid(&folder, port);

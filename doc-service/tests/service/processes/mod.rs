@@ -8,8 +8,8 @@
 //!
 //! # Layout
 //!
-//! - [`oracle`]: words that were typed and saved. [`typist`]: a typist that uses a service. [`direct`]: a
-//!   typist that uses the cluster.
+//! - [`oracle`]: tracks which words were typed and saved. [`typist`]: a simulated user that connects through
+//!   a service. [`direct`]: a simulated user that connects directly to the cluster.
 //! - [`partition`]: a network partition between the services.
 
 mod direct;
@@ -36,7 +36,7 @@ const NODES: usize = 6;
 /// Number of slot ranges that a node's log is split into.
 const RANGES: usize = 16;
 const SERVICES: usize = 2;
-/// Number of typists, evenly spread over the documents. Together they type 250 words a second.
+/// Number of simulated users, spread evenly across the documents. Together they type 250 words per second.
 const TYPISTS: usize = 20;
 const BETWEEN_FAULTS: Duration = Duration::from_secs(5);
 /// Duration of fault injection in normal and deep test runs, in seconds.
@@ -122,7 +122,7 @@ impl Fault {
 }
 
 #[test]
-fn clients_converge_without_loss_under_kills_and_pauses() {
+fn clients_converge_without_loss_when_processes_are_killed_or_paused() {
     let seed = env_or("RUSTIDOCS_SEED", random_u64());
     let seconds = env_or("RUSTIDOCS_SECONDS", cases(SECONDS.0, SECONDS.1));
     let away = Duration::from_secs(env_or("RUSTIDOCS_AWAY_SECONDS", AWAY_SECONDS));

@@ -8,14 +8,14 @@ use rustidocs_runtime::time::{Duration, Instant};
 
 /// Number of documents.
 pub(crate) const DOCUMENTS: usize = 5;
-/// Delay between a typist's words.
+/// Delay between the words that a simulated user types.
 pub(crate) const BETWEEN_WORDS: Duration = Duration::from_millis(80);
 
 /// State shared by all typists.
 pub(crate) struct Oracle {
     documents: [Mutex<DocumentWords>; DOCUMENTS],
     stop: AtomicBool,
-    /// Number of typists still active.
+    /// Number of simulated users that are still typing.
     typing: AtomicUsize,
     saved: AtomicUsize,
     longest_ms: AtomicU64,
@@ -29,7 +29,7 @@ pub(crate) struct DocumentWords {
 }
 
 impl Oracle {
-    /// Creates an oracle for this many typists.
+    /// Creates an oracle for the given number of simulated users.
     pub(crate) fn new(typists: usize) -> Oracle {
         Oracle {
             documents: Default::default(),
@@ -74,7 +74,7 @@ impl Oracle {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Records that a typist has stopped typing. Each one calls this once.
+    /// Records that a simulated user has stopped typing. Called once per user.
     pub(crate) fn record_typist_done(&self) {
         self.typing.fetch_sub(1, Ordering::AcqRel);
     }
@@ -84,10 +84,10 @@ impl Oracle {
         self.typing.load(Ordering::Acquire) == 0 && words_of(text).len() == self.words(document).typed.len()
     }
 
-    /// Checks that the text has every typed word exactly once, and no others.
+    /// Checks that the text contains every typed word exactly once and contains no other words.
     ///
     /// # Panics
-    /// If the check fails. The message lists the words.
+    /// Panics if the check fails. The panic message lists the offending words.
     pub(crate) fn check(&self, document: usize, whose: &str, text: &str) {
         let words = self.words(document);
         let found = words_of(text);

@@ -1,4 +1,5 @@
-//! Tests a network partition between two services and their typists. Both sides continue to type.
+//! Tests a network partition that separates two services, each with its own simulated users. Users on both
+//! sides keep typing.
 
 use std::sync::Arc;
 use std::thread;

@@ -17,7 +17,7 @@ use shared::protocol::Message;
 use super::oracle::{BETWEEN_WORDS, Oracle, word_boundary};
 use crate::support::blocking::{Disconnected, Socket};
 
-/// How long a typist reads before checking if the next word is due.
+/// How long a simulated user reads messages before checking whether it is time to type the next word.
 const LISTEN: Duration = Duration::from_millis(5);
 
 /// A word that is not *saved* yet.

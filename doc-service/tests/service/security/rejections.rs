@@ -329,7 +329,7 @@ fn invalid_request_cases() -> Vec<RejectionCase> {
     rows
 }
 
-/// Everything that could have changed: content, titles, lists, links, and all key names.
+/// Captures everything that a request could have changed: content, titles, lists, links, and all key names.
 fn state(stage: &ServiceFixture) -> Vec<Value> {
     let (address, bearer) = (stage.address(), format!("Bearer {}", admin_token()));
     let read = |path: &str| send(&address, "GET", path, &[("authorization", &bearer)], None).json();

@@ -65,7 +65,7 @@ impl Browser {
         let _ = timeout(TIMEOUT, self.socket.send(frame)).await.expect("the service reads");
     }
 
-    /// Sends an action and waits until it is applied or rejected. Returns its number.
+    /// Sends an action and waits until it is applied or rejected. Returns the action's sequence number.
     pub(crate) async fn perform(&mut self, mut action: Value) -> u64 {
         self.made += 1;
         action["n"] = self.made.into();

@@ -9,7 +9,7 @@ pub(crate) struct ServiceFixture {
 }
 
 impl ServiceFixture {
-    /// Starts three nodes of the installed redis-server.
+    /// Starts three nodes using the installed redis-server.
     pub(crate) fn redis() -> ServiceFixture {
         ServiceFixture::on(Cluster::redis(3, 0), &[])
     }

@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, sync_channel};
 
 use rustidocs_runtime::testing::wait;
 
-/// A running process, stopped on drop.
+/// A running process that is stopped when this value is dropped.
 pub(crate) struct ProcessLines {
     child: Child,
     lines: Receiver<String>,

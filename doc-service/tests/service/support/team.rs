@@ -1,4 +1,5 @@
-//! A service with a secret and an object store, and its users.
+//! Test helpers for a service configured with a secret and an object store, and for the users of that
+//! service.
 
 use std::path::Path;
 
@@ -43,7 +44,7 @@ impl TestUser {
         TestUser { address: service.address(), token, id: String::new() }
     }
 
-    /// The same user on another service.
+    /// Returns a copy of this user that sends its requests to another service.
     pub(crate) fn at(&self, service: &Service) -> TestUser {
         TestUser { address: service.address(), ..self.clone() }
     }
@@ -60,7 +61,7 @@ impl TestUser {
         )
     }
 
-    /// Sends a request that must succeed. Returns the body as JSON, or else as text.
+    /// Sends a request that must succeed. Returns the response body as JSON, falling back to plain text.
     #[track_caller]
     pub(crate) fn request(&self, request: &str, body: Value) -> Value {
         let answer = self.try_request(request, body);

@@ -12,7 +12,8 @@ use serde_json::{Value, json};
 /// The secret used by test services.
 pub(crate) const SECRET: &str = "a secret that the service shares with its host";
 
-/// Writes the secret and a public key, and returns the service options to use them.
+/// Writes the secret and a public key to files, and returns the options that configure the service to use
+/// them.
 pub(crate) fn write_keys(folder: &Path) -> [String; 4] {
     let (secret, public) = (folder.join("secret"), folder.join("public.pem"));
     std::fs::write(&secret, SECRET).unwrap();

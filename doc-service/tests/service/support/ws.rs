@@ -183,7 +183,7 @@ impl Ws {
         }
     }
 
-    /// Receives until the deadline. Panics if the service closes the connection.
+    /// Receives messages until the deadline. Panics if the service closes the connection.
     pub(crate) async fn receive_until(&mut self, moment: Instant) {
         loop {
             tokio::select! {

@@ -59,7 +59,7 @@ impl Yjs {
         wait::until(&format!("the Yjs client reads {text:?}"), || self.text() == text);
     }
 
-    /// Inserts at the end.
+    /// Appends text to the end of the document.
     pub(crate) fn append(&mut self, text: &str) {
         self.call("append", json!({ "text": text }));
     }

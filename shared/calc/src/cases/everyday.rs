@@ -73,7 +73,7 @@ const DATE_FORMATS: [&str; 10] = [
 const TIME_FORMATS: [&str; 6] = ["hh:mm", "h:mm AM/PM", "hh:mm:ss", "[h]:mm", "h:mm", "mm:ss"];
 
 impl FormulaGenerator {
-    /// Returns a formula with its `=`.
+    /// Generates a formula, including the leading `=`.
     pub(super) fn formula(&mut self) -> String {
         let formula = match self.rng.below(10) {
             0..5 => self.number(3),
@@ -194,7 +194,7 @@ impl FormulaGenerator {
         }
     }
 
-    /// Returns hours worked: end minus start.
+    /// Generates an expression for hours worked (end time minus start time).
     fn time(&mut self) -> String {
         let (end, start) = (12 + self.rng.below(12), self.rng.below(12));
         format!("TIME({end},{},0)-TIME({start},{},0)", self.rng.below(60), self.rng.below(60))

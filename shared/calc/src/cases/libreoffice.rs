@@ -20,7 +20,7 @@ const FORMULAS: usize = 600;
 const FIRST_ROW: usize = 101;
 
 #[test]
-fn everyday_formulas_match_libreoffice() {
+fn common_formulas_match_libreoffice() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut everyday = FormulaGenerator { rng: Rng::from_seed(seed) };
@@ -46,8 +46,8 @@ fn everyday_formulas_match_libreoffice() {
     assert!(refused * 3 < formulas.len(), "seed {seed}: {refused} of {} are errors", formulas.len());
 }
 
-/// Returns true if two strings differ only in the last of a number's 15 digits. LibreOffice sometimes prints
-/// one fewer.
+/// Returns true if two strings differ only in the 15th digit of a number. LibreOffice sometimes prints only
+/// 14 digits.
 fn equal_except_last_digit(ours: &str, theirs: &str) -> bool {
     let is_digit = |c: char| c.is_ascii_digit() || c == '.';
     let (ours_rest, theirs_rest) = (ours.trim_end_matches(is_digit), theirs.trim_end_matches(is_digit));
@@ -58,7 +58,8 @@ fn equal_except_last_digit(ours: &str, theirs: &str) -> bool {
         && ours[..13] == theirs[..13]
 }
 
-/// Returns LibreOffice's value of each formula. Each is an array formula, as in modern spreadsheets.
+/// Returns the value that LibreOffice computes for each formula. All formulas are evaluated as array
+/// formulas, as in modern spreadsheet applications.
 fn libreoffice_values(formulas: &[String]) -> Vec<CalcValue> {
     let folder = TestDir::new("libreoffice");
     let path = folder.path();

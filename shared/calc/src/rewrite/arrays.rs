@@ -355,7 +355,7 @@ impl Rewriter {
         })
     }
 
-    /// Builds an array with an error in place of each non-number.
+    /// Builds an array in which every non-numeric value is replaced with an error.
     fn numbers_only(&mut self, arg: &Node) -> Node {
         if self.shape(arg) == ValueShape::One || !is_reference(arg) && !may_be_logical(arg) {
             return arg.clone();
@@ -385,8 +385,8 @@ impl Rewriter {
         self.fill("MID(_b,LEN(_a)+1,32767)", &[delimiter.clone(), all])
     }
 
-    /// Rewrites `AGGREGATE`, which the engine lacks. It applies a function while ignoring errors in its
-    /// arguments.
+    /// Rewrites `AGGREGATE`, which the engine does not implement. `AGGREGATE` applies a function while
+    /// ignoring errors in its arguments.
     fn aggregate(&mut self, function: &Node, options: &Node, rest: &[Node]) -> RewriteResult {
         const FUNCTIONS: [&str; 19] = [
             "AVERAGE",
@@ -458,7 +458,8 @@ impl Rewriter {
         Ok((map, elements))
     }
 
-    /// Returns a reference to a parameter. The engine exposes its name only in debug output.
+    /// Returns a reference to a parameter. The engine only exposes the parameter's name through its debug
+    /// output.
     fn variable(&mut self, parameter: &str) -> Option<Node> {
         let name = parameter.split('"').nth(1)?.to_owned();
         Some(Node::NamedVariableKind { name, id: None })
@@ -483,7 +484,7 @@ pub(super) fn is_text(node: &Node) -> bool {
         || has_trait(&name_of(node), FunctionTrait::CutsText)
 }
 
-/// Returns true if an array may mix booleans with its numbers.
+/// Returns true if an array may contain booleans as well as numbers.
 fn may_be_logical(node: &Node) -> bool {
     let counted = matches!(
         node,

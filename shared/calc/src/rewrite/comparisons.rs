@@ -7,12 +7,13 @@ use ironcalc_base::expressions::token::OpCompare;
 use super::Rewriter;
 use super::shape::{StaticType, ValueShape, kind};
 
-/// Characters whose alphabetical order differs from their code order, each with the letters it sorts as.
+/// Characters whose alphabetical order differs from their code point order, each paired with the letters that
+/// replace it for sorting.
 const PLACES: &str = "ÀA ÁA ÂA ÃA ÄA ÅA ĄA ĂA ÆAE ÇC ĆC ČC ĎD ĐD ÈE ÉE ÊE ËE ĘE ĚE ĞG ÌI ÍI ÎI ÏI İI ŁL ĽL ÑN ŃN ŇN ÒO ÓO ÔO ÕO ÖO \
     ØO ŐO ŒOE ŘR ŚS ŠS ŞS ȘS ŤT ŢT ȚT ÙU ÚU ÛU ÜU ŮU ŰU ÝY ŸY ŹZ ŻZ ŽZ :! ;! <! =! >! ?! @! [! \\! ]! ^! _! `! {! |! }! ~!";
 
 impl Rewriter {
-    /// Compares two nodes as other spreadsheets do.
+    /// Rewrites a comparison between two nodes to match the behavior of other spreadsheet applications.
     pub(super) fn rewrite_comparison(&mut self, operator: &OpCompare, parts: &[Node; 2]) -> Node {
         let plain = format!("_a{operator}_b");
         let (is_order, or_equal) = match operator {

@@ -424,7 +424,8 @@ pub(super) fn as_range(node: &Node) -> Node {
     }
 }
 
-/// Returns the height and width of a range minus one, if both of its ends are relative or both are absolute.
+/// Returns a range's height and width, each minus one, provided that its endpoints are both relative or both
+/// absolute.
 pub(super) fn size(node: &Node) -> Option<(i32, i32)> {
     match node {
         Node::RangeKind {
@@ -444,7 +445,7 @@ pub(super) fn size(node: &Node) -> Option<(i32, i32)> {
     }
 }
 
-/// Returns the `SUMIF` value range: it starts at its first cell and is resized to match the criteria range.
+/// Returns the `SUMIF` value range, anchored at its first cell and resized to match the criteria range.
 fn resize_to_match(values: &Node, matched: &Node) -> Node {
     let (Some(size), Some(_)) = (size(matched), size(values)) else { return values.clone() };
     let mut values = values.clone();

@@ -1,6 +1,6 @@
-//! Parentheses that the engine drops. It deduplicates formulas by a string form in which `(A1&B1)+1` and
-//! `A1&B1+1` are identical, so the second one in a sheet would get the first one's value. Such groups are
-//! therefore written as `IF(TRUE,…)`.
+//! Preserves parentheses that the engine would drop. The engine deduplicates formulas using a string form in
+//! which `(A1&B1)+1` and `A1&B1+1` are identical, so whichever formula comes second in a sheet would get the
+//! value of the first. To prevent this, such groups are rewritten as `IF(TRUE,…)`.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::parser::stringify::to_english_string;

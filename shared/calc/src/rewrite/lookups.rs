@@ -1,6 +1,6 @@
 //! Lookups in sorted lists. The engine treats an empty cell as 0 or an empty string, and text as greater than
-//! any number, so it returns values from a table's empty rows. In computed arrays it stops at errors, but
-//! `LOOKUP(2,1/(A1:A9<>""),A1:A9)` relies on them.
+//! any number, so it returns values from a table's empty rows. It also stops at errors in computed arrays,
+//! whereas `LOOKUP(2,1/(A1:A9<>""),A1:A9)` relies on errors being skipped.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
@@ -16,7 +16,8 @@ fn match_template(operator: &str) -> String {
 }
 
 impl Rewriter {
-    /// Translates an `INDIRECT` argument to engine syntax. It may be a named range or include a sheet name.
+    /// Translates an `INDIRECT` argument to engine syntax. The argument may be a named range or include a
+    /// sheet name.
     pub(super) fn rewrite_indirect_target(&mut self, text: &Node) -> Node {
         let name = "SUBSTITUTE(LEFT(_a,FIND(\"!\",_a)-1),\"'\",\"\")";
         let sheet = format!("VLOOKUP({name},OFFSET(_b,0,0,{},2),2,FALSE)", self.about_sheets.max(1));
@@ -208,8 +209,8 @@ impl Rewriter {
         self.fill(&format!("IF(IF(ISERROR(_c),{first}+ISERROR(_a),{own}*{next}),_c,_d)"), &parts)
     }
 
-    /// Returns the position of the last element that is not less than a value, in a descending list. It is
-    /// the one before the first smaller element.
+    /// Searches a descending list for the last element that is greater than or equal to a value, and returns
+    /// its position. This is the position just before the first smaller element.
     fn search_descending(&mut self, what: &Node, list: &Node) -> Node {
         let parts = [what.clone(), list.clone()];
         let less = self.fill(&format!("XMATCH(1,{},0,1)-1", match_template("<")), &parts);
@@ -230,7 +231,8 @@ impl Rewriter {
         ))
     }
 
-    /// Rewrites a scalar that must be a number. It may be a date with a month name, or `37:30`.
+    /// Rewrites a scalar that must evaluate to a number. The input may be a date with a month name, or a
+    /// duration such as `37:30`.
     pub(super) fn number_or_date(&mut self, text: &Node) -> RewriteResult {
         let number = self.with_bindings(std::slice::from_ref(text), |rewriter, text| {
             let parts = [text[0].clone(), rewriter.date_with_month_name(&text[0])];

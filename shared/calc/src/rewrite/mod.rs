@@ -13,7 +13,7 @@
 //! - [`lookups`]: list lookups. [`whole_columns`]: `A:A`. [`names`]: defined names.
 //! - [`references`]: computed range endpoints, and `@`.
 //! - [`texts`]: number-to-text conversion: `&`, `TEXT`.
-//! - [`cancellation`]: the rounding error of numbers that cancel out.
+//! - [`cancellation`]: floating-point errors in sums whose terms cancel out.
 //! - [`shape`]: properties of formula nodes. Function properties are in one table; see
 //!   [`rustidocs_sheet::formula::functions`].
 //! - [`groups`]: parentheses that the engine drops.
@@ -262,8 +262,8 @@ fn variables_of(function: &str, outside: ValueShape) -> ValueShape {
     }
 }
 
-/// Returns true if a formula has only numbers, single cells and the simplest functions. The engine gets these
-/// right.
+/// Returns true if a formula contains only numbers, single-cell references, and the simplest functions. The
+/// engine evaluates such formulas correctly.
 fn is_plain(node: &Node) -> bool {
     match node {
         Node::NumberKind(_) | Node::BooleanKind(_) | Node::ReferenceKind { .. } => true,

@@ -1,5 +1,6 @@
-//! Defined names. The engine supports only names for cells and functions, so all others are expanded inline.
-//! This also exposes their cells to the other rules and the dependency graph.
+//! Defined names. The engine only supports names that refer to cells or functions, so all other names are
+//! expanded inline. Expansion also makes the cells they reference visible to the other rules and the
+//! dependency graph.
 
 use std::sync::Arc;
 
@@ -16,7 +17,7 @@ use super::{Rewriter, name_of};
 /// next one twice would otherwise grow exponentially.
 const PARTS_MAX: usize = 20_000;
 
-/// Maximum depth at which names are expanded. A name can be recursive.
+/// Maximum depth of name expansion. The limit is needed because names can be recursive.
 const DEPTH_MAX: usize = 128;
 
 impl Rewriter {

@@ -1,5 +1,6 @@
-//! Nodes that must be references: range endpoints and the cell arguments of `OFFSET`, `ROW` and `COLUMN`.
-//! There, the engine's `INDEX` and `XLOOKUP` return values, but its `OFFSET` returns a reference.
+//! Nodes that must be references: range endpoints and the cell arguments of `OFFSET`, `ROW` and `COLUMN`. In
+//! these positions, the engine's `INDEX` and `XLOOKUP` return values, whereas its `OFFSET` returns a
+//! reference.
 
 use ironcalc_base::expressions::parser::Node;
 
@@ -72,7 +73,8 @@ impl Rewriter {
         Ok(self.reference(&format!("LET({places},{cells})"), args))
     }
 
-    /// Fills a template that yields a reference. The enclosing `OFFSET` marks it as one for other rules.
+    /// Fills a template that yields a reference. The result is wrapped in `OFFSET` so that other rules
+    /// recognize it as a reference.
     fn reference(&mut self, template: &str, parts: &[Node]) -> Node {
         let cells = self.fill(template, parts);
         self.fill("OFFSET(_a,0,0)", &[cells])

@@ -14,7 +14,7 @@ struct Rule {
     /// The equivalent formula; see [`super::template`]. `NAME` is the function. `SAME` and `FREE` are defined
     /// below.
     equal: &'static str,
-    /// The engine bug.
+    /// A description of the engine bug that this rule works around.
     #[expect(dead_code, reason = "documents the upstream bug, so it can be rechecked")]
     fault: &'static str,
 }

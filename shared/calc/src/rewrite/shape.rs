@@ -28,7 +28,7 @@ pub(super) enum ValueShape {
     One,
     /// An array, or a range of several cells.
     Many,
-    /// Only known after evaluation.
+    /// The shape is not known until the node is evaluated.
     Unsure,
 }
 
@@ -133,7 +133,7 @@ fn function_shape(name: &str, args: &[Node], of: &dyn Fn(&Node) -> ValueShape) -
     }
 }
 
-/// Returns true if a template bound the parameter with this debug representation.
+/// Returns true if a parameter, identified by its debug representation, was bound by a template.
 fn is_template_parameter(parameter: &str) -> bool {
     parameter.split('"').nth(1).is_some_and(|name| template_variable_shape(name).is_some())
 }

@@ -1,8 +1,8 @@
 //! Number-to-text conversion: with `&`, in text function arguments, or by `TEXT`.
 //!
 //! The engine prints all 17 digits of a number (`0.30000000000000004`), but users expect 15. `ROUND(x,999)`
-//! does exactly that: the engine reduces its argument to 15 digits, and there is nothing to round at the
-//! 999th decimal.
+//! fixes this, because the engine first reduces the argument to 15 digits, and rounding to 999 decimal places
+//! has no further effect.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::number_format::to_excel_precision;

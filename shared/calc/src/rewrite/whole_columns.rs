@@ -1,8 +1,10 @@
-//! Whole columns, such as `A:A`. For most functions the engine reads all million cells, so they are trimmed
-//! to the used rows, as are other tall, mostly empty ranges such as `A2:A70000`.
+//! Whole-column references, such as `A:A`. For most functions, the engine reads every one of the column's
+//! million cells, so these references are trimmed to the used rows. The same applies to other tall, mostly
+//! empty ranges such as `A2:A70000`.
 //!
-//! An array computed from whole columns also has values below those rows. It is trimmed only if the first
-//! empty rows show that those values do not matter: `SUMPRODUCT(--(A:A=""))` reads every row.
+//! An array computed from whole columns also has values below the used rows. It is trimmed only if the first
+//! empty rows show that those values cannot affect the result. For example, `SUMPRODUCT(--(A:A=""))` still
+//! reads every row.
 
 use ironcalc_base::expressions::parser::Node;
 use rustidocs_sheet::formula::functions::{
@@ -149,7 +151,8 @@ fn may_be_tall(node: &mut Node) -> bool {
     found
 }
 
-/// Returns true if an array tests every row's number, in which case two empty rows cannot represent the rest.
+/// Returns true if an array expression tests the row number, in which case two empty rows are not
+/// representative of the remaining rows.
 fn tests_rows(node: &mut Node, is_tested: bool) -> bool {
     let name = name_of(node);
     if let ("ROW", Node::FunctionKind { args, .. }) = (name.as_str(), &*node) {

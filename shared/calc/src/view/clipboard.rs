@@ -17,13 +17,15 @@ const ENGLISH: u32 = 1033;
 /// The cells a user last copied.
 #[derive(Debug, Clone)]
 pub struct ClipboardCells {
-    /// The text put on the clipboard. If the clipboard now differs, another application wrote it.
+    /// The text that was placed on the clipboard. If the clipboard no longer matches this text, another
+    /// application has overwritten it.
     text: Arc<str>,
     cells: Arc<Clipboard>,
 }
 
 impl ClipboardCells {
-    /// Copies cells and also returns their HTML. With `cut`, they stay in place until pasted.
+    /// Copies cells and also returns them as HTML. If `cut` is set, the cells stay in place until they are
+    /// pasted.
     ///
     /// # Errors
     ///

@@ -112,7 +112,7 @@ impl Values {
         ))
     }
 
-    /// Returns a number's data bar. It starts at 0 unless the rule sets other bounds.
+    /// Returns the data bar for a number. The bar starts at 0 unless the rule specifies other bounds.
     fn bar(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<DataBar> {
         let ([first, last], all) = (stored.rule.stops.first_chunk()?, self.repeated(sheet, stored));
         let own = self.rule_formula_value(sheet, stored);
@@ -130,7 +130,8 @@ impl Values {
         sheet.range_values_cache().get_or_compute(stored.range, self.generation, || self.find_repeated(sheet))
     }
 
-    /// Finds duplicates for all of a sheet's rules in one pass, so many rules cost little more than one.
+    /// Finds duplicates for all of a sheet's rules in a single pass, so each additional rule adds little
+    /// cost.
     fn find_repeated(&self, sheet: &Sheet) -> Vec<(CellRange, SharedRangeValues)> {
         let ranges = sheet.searched_ranges(None, || self.filled_cells(sheet));
         let mut found: Vec<RangeValuesBuilder> =
@@ -237,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn large_range_rules_share_a_budget() {
+    fn rules_on_large_ranges_share_a_limit_on_scanned_cells() {
         use shared::limits::SHEET_REPEATED_CELLS_MAX;
         let mut document = SheetDocument::new(1).unwrap();
         let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();

@@ -12,7 +12,7 @@ use crate::value::{CalcValue, Values};
 ///
 /// # Errors
 ///
-/// [`SparseSheetError`] if the cells are so far apart that the commas and newlines exceed their limit.
+/// [`SparseSheetError`] if the sheet is so sparse that the output would contain too many commas and newlines.
 pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String, SparseSheetError> {
     write_csv(sheet, values, separator, &mut { CSV_SEPARATOR_BYTES_MAX })
 }
@@ -40,8 +40,9 @@ fn write_csv(
     })
 }
 
-/// Returns all sheets as CSV, the document's readable snapshot. A single sheet is plain CSV. Multiple sheets
-/// each start with a name line and are separated by blank lines.
+/// Exports all sheets as CSV for the document's readable snapshot. A single sheet is written as plain CSV. If
+/// there are several sheets, each starts with a line containing its name, and the sheets are separated by
+/// blank lines.
 ///
 /// A sheet that is too sparse is replaced with a one-line notice.
 pub fn workbook_to_csv(workbook: &Workbook, values: &Values) -> String {

@@ -46,7 +46,7 @@ pub enum FilterUpdate {
 pub struct Choices {
     /// The values, in order.
     pub values: Vec<Choice>,
-    /// True if there are more values.
+    /// True if the column has more values than are listed.
     pub has_more: bool,
 }
 
@@ -62,7 +62,7 @@ pub struct Choice {
 }
 
 impl FilterUpdate {
-    /// Stores the personal filter. Returns the shared action, if any.
+    /// Stores the personal filter. Returns the action that updates the shared filter, if one is needed.
     pub fn apply(self, sheet: &Sheet, own: &mut PersonalFilters) -> Option<SheetAction> {
         match self {
             FilterUpdate::Own(Some(filter)) => drop(own.insert(sheet.id().clone(), filter)),
@@ -115,7 +115,7 @@ impl Values {
         })
     }
 
-    /// Returns the rows below a filter's header, up to the first empty one.
+    /// Returns the rows below a filter's header, up to the first empty row.
     pub fn filter_body_rows(&self, sheet: &Sheet, filter: &Filter) -> Range<usize> {
         let Some((header, cols)) = filter.bounds(sheet) else { return 0..0 };
         let is_filled =
@@ -288,7 +288,7 @@ mod tests {
             self.document.set_personal_filters(&self.own);
         }
 
-        /// The visible rows among the first eight, one-based.
+        /// Returns the one-based numbers of the visible rows among the first eight.
         fn visible_rows(&self) -> Vec<usize> {
             let sheet = self.document.workbook().sheet(FIRST_SHEET).unwrap();
             sheet.rows().unfiltered(0..8).map(|row| row + 1).collect()
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn edits_skip_filtered_out_rows() {
+    fn edits_skip_rows_hidden_by_a_filter() {
         let mut fixture = Fixture::new();
         fixture.change_filter(FilterChange::Set(
             0,

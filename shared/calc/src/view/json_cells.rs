@@ -23,8 +23,8 @@ impl Values {
         cells.filter(|(_, value)| !value.is_null()).collect()
     }
 
-    /// Returns the positions whose values differ from an earlier copy of the sheet, row by row. When rows
-    /// move, this includes all cells after them.
+    /// Returns the positions whose values differ from an earlier copy of the sheet, row by row. If rows have
+    /// moved, all cells below them are included.
     pub fn json_changes(&self, sheet: &Sheet, before: (&Values, &Sheet)) -> Vec<(Position, Value)> {
         let mut candidates = sheet.differences(before.1);
         // A formula's result can stay the same while the format it inherits changes.

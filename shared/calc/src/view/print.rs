@@ -14,7 +14,8 @@ use crate::Values;
 /// Points per sheet pixel. Makes the default row 15 points high, as in other spreadsheets.
 const POINTS: f64 = 15.0 / 26.0;
 
-/// By default, a sheet is scaled to the page width unless the scale would drop below this.
+/// The minimum automatic scale. By default, a sheet is shrunk to fit the page width unless that would require
+/// a smaller scale.
 const SHRINK_MAX: f64 = 0.6;
 
 /// Maximum number of rows or columns to measure. Any more would exceed the page limit.
@@ -263,7 +264,7 @@ fn length(lines: &[Line]) -> f64 {
     lines.first().zip(lines.last()).map_or(0.0, |(first, last)| last.start + last.size - first.start)
 }
 
-/// Splits rows or columns into non-empty runs that fit this length.
+/// Splits rows or columns into non-empty groups that each fit within the given length.
 fn split(mut lines: &[Line], room: f64) -> Vec<&[Line]> {
     let mut runs = Vec::new();
     while let Some(first) = lines.first() {

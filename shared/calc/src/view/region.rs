@@ -1,5 +1,5 @@
-//! The table around a selection. Before sorting or filtering, spreadsheets detect it from the content: it
-//! ends at empty rows and columns.
+//! Detects the table around a selection, for sorting and filtering. As in other spreadsheets, a table is
+//! bounded by empty rows and columns.
 
 use std::collections::HashMap;
 
@@ -16,7 +16,7 @@ const ROWS_READ_MAX: usize = 100;
 pub struct Region {
     /// The table's cell range.
     pub range: CellRange,
-    /// True if its first row holds column names.
+    /// True if the first row contains column names.
     pub header: bool,
 }
 
@@ -28,7 +28,7 @@ impl Region {
     }
 }
 
-/// Filled positions on one axis, keyed by position on the other. All lists are sorted.
+/// The positions of the non-empty cells in each row or column. All lists are sorted.
 type FilledPositions = HashMap<usize, Vec<usize>, FixedState>;
 
 impl Values {
@@ -113,8 +113,8 @@ impl Values {
         Some(Region { range, header })
     }
 
-    /// Guesses whether a table's first row is a header: it is all text, and either other types appear below
-    /// or it is the only bold row.
+    /// Guesses whether a table's first row is a header. The row must contain only text, and must either have
+    /// non-text values below it or be the only bold row.
     fn has_header(&self, sheet: &Sheet, range: CellRange) -> bool {
         let cell = |row: usize, col: usize| sheet.key_at(row, col);
         let value = |row, col| cell(row, col).map_or(CalcValue::Nothing, |key| self.cell_value(sheet, key));

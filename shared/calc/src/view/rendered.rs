@@ -33,11 +33,11 @@ pub struct RenderedCell {
     pub fill: Option<String>,
     /// Vertical alignment.
     pub vertical: VerticalAlign,
-    /// True if long text wraps. Text with line breaks always does.
+    /// True if long text wraps. Text that contains line breaks always wraps.
     pub wrap: bool,
     /// The cell's borders. For a merged cell, these are the borders of the whole range.
     pub borders: Borders,
-    /// Font size relative to the default. `None` for 1.
+    /// Font size as a multiple of the default size. `None` is equivalent to 1.
     pub scale: Option<f64>,
     /// Comma-separated fonts, in fallback order.
     pub font: Option<String>,
@@ -131,7 +131,7 @@ impl Values {
         })
     }
 
-    /// Returns the row and column counts up to the last cell with visible content.
+    /// Returns the number of rows and columns needed to cover all visible content.
     pub fn used_extent(&self, sheet: &Sheet) -> Position {
         let spilled = self.cells(sheet.id()).filter_map(|cell| sheet.position(cell));
         let (row, col) = spilled
@@ -179,7 +179,8 @@ fn symbols(text: &str, family: &str) -> Option<String> {
     text.chars().map(|letter| signs.chars().nth(letters.chars().position(|it| it == letter)?)).collect()
 }
 
-/// Returns a cell's borders. A merged cell uses those of its first and last cells. `None` for a covered cell.
+/// Returns a cell's borders. A merged range uses the borders of its first and last cells. Returns `None` for
+/// a cell that is hidden by a merge.
 fn borders(sheet: &Sheet, key: CellKey) -> Option<Borders> {
     let of = |key| sheet.style(key).map(|style| style.borders.clone()).unwrap_or_default();
     if sheet.merged().is_empty() {

@@ -1,7 +1,7 @@
 //! Searches cells by their displayed text.
 //!
-//! A search selects its match, and the next keystroke edits that cell. Hidden and filtered-out cells are
-//! therefore skipped and only counted.
+//! Hidden and filtered-out cells are counted but skipped, because a search selects the matching cell and the
+//! next keystroke would edit it.
 
 use std::collections::BTreeSet;
 
@@ -66,8 +66,8 @@ impl Matches {
         self.hidden
     }
 
-    /// Returns the next or previous match from a cell, wrapping around. `here` includes the cell itself.
-    /// `from` is a sheet index and position.
+    /// Returns the next or previous match, wrapping around. The search starts at `from`, a sheet index and
+    /// position, and includes that cell if `here` is true.
     pub fn next(&self, from: (usize, Position), forward: bool, here: bool) -> Option<Match> {
         let cells = &self.cells;
         let after = || cells.range(from..).find(|at| here || **at != from).or_else(|| cells.first());
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn search_goes_row_by_row_and_wraps_around() {
+    fn search_proceeds_in_row_order_and_wraps_around() {
         let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(7).unwrap();
         let cells = [("B1", "Oak table"), ("A3", "table"), ("C1", "TABLE"), ("A2", "chair"), ("D4", "12.5%")];
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn hidden_cells_are_counted_but_not_found_or_replaced() {
+    fn find_and_replace_skips_hidden_matches_but_counts_them() {
         let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(7).unwrap();
         let cells = ["A1", "A2", "A3", "A4", "B5"].map(|name| (at(name), "oak"));

@@ -106,7 +106,7 @@ mod tests {
         [ana, ben]
     }
 
-    /// Sorts the table around a cell by some columns.
+    /// Sorts the table that contains a cell by the given columns.
     fn sort(document: &mut SheetDocument, cell: &str, cols: &[(usize, bool)]) {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let region = Values::default().region(sheet, &Selection::cell(at(cell))).unwrap();
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn edit_follows_its_row_during_concurrent_sort() {
+    fn edit_applies_to_the_correct_row_after_a_concurrent_sort() {
         let mut both = two_replicas(&["Name\tAge", "Cem\t30", "Ana\t20", "Ben\t25"]);
         sort(&mut both[0], "A1", &[(0, false)]);
         both[1].type_into(FIRST_SHEET, at("B2"), "31").unwrap();

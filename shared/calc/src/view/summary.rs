@@ -57,7 +57,7 @@ impl Values {
         (!numbers.is_empty()).then(|| Summary { sum: sum(&numbers), count: numbers.len() })
     }
 
-    /// Returns the non-empty and spill cells, in no particular order.
+    /// Returns the cells that have content or a spilled value, in no particular order.
     pub fn filled_cells(&self, sheet: &Sheet) -> impl Iterator<Item = CellKey> {
         let spilled = self.cells(sheet.id()).filter(move |key| sheet.cell(*key).is_none());
         sheet.cells().map(|(key, _)| key).chain(spilled)
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_only_numbers_even_in_whole_columns() {
+    fn summary_counts_only_numbers_even_when_entire_columns_are_selected() {
         let mut document = SheetDocument::new(7).unwrap();
         let cells = [(0, "2"), (1, "two"), (2, "=1/0"), (3, "0.5"), (5, "TRUE")];
         let at = |row| Position { row, col: 1 };

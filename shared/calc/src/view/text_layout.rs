@@ -31,7 +31,7 @@ pub(super) fn ellipsize(text: &str, size: f64, room: f64) -> String {
     short + "…"
 }
 
-/// Wraps text to this width. A longer word gets its own line.
+/// Wraps text to the given width. A word that is too long to fit gets its own line.
 pub(super) fn wrap_text(text: &str, size: f64, room: f64) -> Vec<String> {
     let mut lines = Vec::new();
     for paragraph in text.split('\n') {

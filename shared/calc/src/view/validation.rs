@@ -75,7 +75,7 @@ impl Values {
         }
     }
 
-    /// A list's items. `None` if its cells were deleted or there are too many.
+    /// Returns the items of a dropdown list, or `None` if its source range was deleted or is too large.
     fn dropdown_items(&self, workbook: &Workbook, choices: &DataValidation) -> Option<Vec<DropdownItem>> {
         let stored = match &choices.source {
             ValidationSource::Words(words) => {
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn validation_follows_its_list_when_it_moves() {
+    fn validation_is_updated_when_its_source_range_moves() {
         let mut document = SheetDocument::new(7).unwrap();
         let values = Values::default();
         let fit = |document: &SheetDocument, name: &str, typed: &str| {
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn latest_list_wins_and_undo_restores_the_previous() {
+    fn new_dropdown_list_overrides_the_old_list_and_can_be_undone() {
         let mut document = SheetDocument::new(7).unwrap();
         let words = |document: &SheetDocument, name: &str| {
             let offer = Values::default().dropdown(document.workbook(), "s0", at(name));

@@ -22,7 +22,7 @@ pub struct Meta {
     pub kind: DocumentKind,
     /// The title. Defaults to the id.
     pub title: String,
-    /// The workspace that lists the document.
+    /// The workspace that the document belongs to.
     pub workspace: String,
     /// Creation time in Unix milliseconds.
     pub created: u64,
@@ -36,13 +36,14 @@ pub struct Meta {
     /// The folder, such as `Projects/2026`. Empty if none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub folder: String,
-    /// Name of the last user to edit it, if known.
+    /// Name of the last user to edit the document, if known.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub changed_by: String,
     /// The owner and access list. Without an owner, the whole workspace has access.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sharing: Option<Sharing>,
-    /// True if a corrupt file prevents the cluster from reading the document. Only its id is then known.
+    /// True if a corrupt file prevents the cluster from reading the document. In that case, only the id is
+    /// available.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub damaged: bool,
 }

@@ -11,7 +11,7 @@ use crate::users::AccessRole;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sharing {
-    /// The id of the member who can share and delete it.
+    /// The id of the member who can share and delete the document.
     pub owner: String,
     /// The role granted to everyone in the workspace, if any.
     pub workspace: Option<AccessRole>,
@@ -29,7 +29,7 @@ impl Sharing {
         }
     }
 
-    /// Serializes the metadata field.
+    /// Serializes the settings as JSON for storage in the document's metadata.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
     }

@@ -27,10 +27,11 @@ pub struct Document {
     pending: PendingUpdates,
     broken: bool,
     impersonated: bool,
-    /// True if the merge engine holds wrapped content, so that its updates must be unwrapped.
+    /// True if the merge engine contains wrapped content, in which case the updates it produces must be
+    /// unwrapped.
     wraps: bool,
-    /// True if there was a local edit since the last applied update. Pending updates may depend on it. They
-    /// are applied before the next update, in the same order as on other clients.
+    /// True if a local edit has been made since the last update was applied. Any pending updates that depend
+    /// on that edit are applied before the next update, in the same order as on other clients.
     edited: bool,
     /// Cached hash of all deletions, invalidated whenever they may have changed. Collecting the deletions
     /// takes time linear in the document size, and a client that only appends rows does not add any.
@@ -49,8 +50,8 @@ pub enum ApplyOutcome {
     /// Clients without this guard would diverge if they applied the original, so relay only the sanitized
     /// update.
     Cleaned(Vec<u8>),
-    /// The update is pending because it depends on an unknown edit. Read the log from the last known
-    /// position.
+    /// The update is pending because it depends on an edit that has not been received. The caller should read
+    /// the log from the last known position.
     Waits,
 }
 
@@ -113,7 +114,7 @@ impl Document {
         self.apply_within(update, UpdateLimits::MESSAGE)
     }
 
-    /// Applies an update that is not published yet.
+    /// Applies an update that has not been published yet.
     ///
     /// An edit with no valid position is rejected ([`UpdateValidationError::Misplaced`]) instead of being
     /// treated as deleted. Doing this for published updates would make peers diverge: a peer that loaded a
@@ -188,8 +189,8 @@ impl Document {
         Ok((applied?, news))
     }
 
-    /// Applies many updates in one transaction, as the desktop app does once per frame. Returns each one's
-    /// result.
+    /// Applies multiple updates in one transaction, as the desktop app does once per frame. Returns one
+    /// result per update.
     ///
     /// # Errors
     ///
@@ -239,8 +240,9 @@ impl Document {
         self.broken
     }
 
-    /// Returns true if another client published edits with the id of [`Document::client`]. Further local
-    /// edits could collide with them. Load a snapshot with another client id, as Yjs does.
+    /// Returns true if another client has published edits under the local client id ([`Document::client`]).
+    /// Further local edits could collide with them, so the caller should reload from a snapshot and switch to
+    /// a new client id, as Yjs does.
     pub fn is_impersonated(&self) -> bool {
         self.impersonated
     }
@@ -295,8 +297,8 @@ impl Document {
         self.structure.extra_blocks
     }
 
-    /// Returns the number of blocks other than text in `content`, such as values and other applications' root
-    /// types. If zero, the text in `content` is the whole document.
+    /// Returns the number of blocks that are not part of the text in `content`, such as values and other
+    /// applications' root types. If this is zero, the document consists only of that text.
     pub fn non_text_blocks(&self) -> usize {
         self.structure.other_block_count()
     }
@@ -320,7 +322,7 @@ impl Document {
         self.edit_as(engine::LOCAL, change)
     }
 
-    /// Edits in a transaction with this origin.
+    /// Makes a local edit in a transaction with the given origin.
     pub(crate) fn edit_as<T>(
         &mut self,
         origin: &str,
@@ -336,8 +338,8 @@ impl Document {
         Ok((result, update))
     }
 
-    /// Applies an update that is part of a local edit. Updates that depend on it stay pending until the next
-    /// one arrives, so that nothing else changes mid-edit.
+    /// Applies an update that is part of a local edit. Dependent updates stay pending until another update
+    /// arrives, so that nothing else changes during the edit.
     ///
     /// # Errors
     ///
@@ -441,7 +443,7 @@ impl Document {
         (decoded, applied)
     }
 
-    /// Applies pending updates if an update with this result may have unblocked them.
+    /// Applies pending updates if the given result indicates that they may have been unblocked.
     fn admit_after(
         &mut self,
         applied: &Result<ApplyOutcome, UpdateValidationError>,

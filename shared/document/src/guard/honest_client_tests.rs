@@ -222,8 +222,8 @@ proptest! {
     }
 }
 
-/// The worst case in legitimate use: two users repeatedly insert at the head of a list without receiving each
-/// other's edits.
+/// Tests the worst case in legitimate use: two users repeatedly insert at the head of a list without
+/// receiving each other's edits.
 #[test]
 fn merges_many_offline_inserts_at_same_position() {
     let people = [HonestClient::new(1), HonestClient::new(2)];

@@ -1,5 +1,6 @@
-//! The ordered lists of a document: each type's children, and the values of each of its keys. They are parsed
-//! from bytes, so the result depends neither on how a type is used nor on the merge engine.
+//! The ordered lists in a document. Each shared type has one list for its children and one for the values of
+//! each key. The lists are parsed from the encoded bytes, so they do not depend on the merge engine or on how
+//! a type is used.
 
 use std::collections::{BTreeSet, HashMap};
 

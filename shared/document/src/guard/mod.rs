@@ -7,8 +7,8 @@
 //!
 //! # Layout
 //!
-//! - [`Document`]: the guarded document. [`rebuild`]: recreates one from a snapshot and a log, skipping
-//!   updates that break it.
+//! - [`Document`]: the guarded document. [`rebuild`]: recreates a document from a snapshot and a log,
+//!   skipping updates that break it.
 //! - `structure`: the type and key of every known edit. Rejects inconsistent edits.
 //! - `order`: the order of edits within their lists. Rejects neighbors that cannot have been adjacent.
 //! - `lists`: the ordered lists of a document, regardless of how their types are used.

@@ -1,5 +1,5 @@
-//! The most deeply nested document the guard accepts. Merging, encoding, reading and dropping it all recurse,
-//! both here and in yrs, and a stack overflow aborts the process.
+//! Tests the most deeply nested document that the guard accepts. Merging, encoding, reading and dropping a
+//! document are all recursive, both here and in yrs, and a stack overflow would abort the process.
 
 use shared::limits::UPDATE_NESTING_MAX;
 use shared::protocol::lib0::{write_byte_string, write_number};
@@ -93,7 +93,7 @@ fn apply_read_and_drop(kind: DocumentKind, update: &[u8]) {
 }
 
 #[test]
-fn max_nesting_uses_at_most_half_the_stack() {
+fn maximum_nesting_depth_uses_at_most_half_the_stack() {
     let all = [ARRAY, MAP, TEXT, XML_ELEMENT, XML_FRAGMENT, XML_HOOK, XML_TEXT];
     let of_one_kind = all.iter().map(std::slice::from_ref);
     for kinds in of_one_kind.chain([&all[..]]) {

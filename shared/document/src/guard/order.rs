@@ -239,8 +239,8 @@ impl Order {
         if fits { Ok(()) } else { Err(OrderRejection::Misplaced) }
     }
 
-    /// Finds the span a new one should follow, among those with the same neighbors. Uses the Yjs rule
-    /// (`Item.integrate`).
+    /// Finds the predecessor of a new span among the spans that have the same neighbors, using the same rule
+    /// as Yjs (`Item.integrate`).
     fn find_predecessor(
         &self,
         client: ClientId,
@@ -320,7 +320,7 @@ impl Order {
         at.span
     }
 
-    /// Links a span in between its `previous` and `next`.
+    /// Links a span into its list, between its `previous` and `next` spans.
     fn link(&mut self, span: Span) -> SpanIndex {
         let number = match self.free.pop() {
             Some(number) => {
@@ -387,7 +387,7 @@ impl Order {
         self.locate(CompactId { author, clock: id.clock }).map(Some).ok_or(OrderRejection::Misplaced)
     }
 
-    /// Returns the span that contains an edit, or `None` for the edge of a list.
+    /// Returns the span that contains an edit, or `None` for the start or end of a list.
     fn locate(&self, edit: CompactId) -> Option<EditLocation> {
         let spans = &self.authors.get(edit.author as usize)?.spans;
         let number = match spans.last() {

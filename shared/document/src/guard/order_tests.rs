@@ -35,7 +35,8 @@ fn add_entry(order: &mut Order, entry: &OrderEntry) -> Result<(), OrderRejection
     order.insert_entry(entry, &mut { usize::MAX })
 }
 
-/// An insertion. Its neighbors are given as list positions at that time; one of them may be an edge.
+/// An insertion. Its neighbors are given as list positions at the time of insertion, and one of them may be
+/// the start or end of the list.
 #[derive(Debug, Clone)]
 struct Insert {
     client: ClientId,
@@ -137,7 +138,7 @@ proptest! {
     }
 
     #[test]
-    fn removed_edits_leave_no_trace(before in inserts(12), after in inserts(12)) {
+    fn removing_edits_clears_all_their_state(before in inserts(12), after in inserts(12)) {
         let mut order = Order::default();
         let enter_all = |order: &mut Order, inserts: &[Insert]| {
             for insert in inserts {
@@ -177,7 +178,7 @@ fn consecutive_keystrokes_share_one_span() {
 }
 
 #[test]
-fn repeated_inserts_never_exhaust_labels() {
+fn repeated_inserts_at_one_position_never_exhaust_order_labels() {
     let mut order = Order::default();
     let first = Id { client: 1, clock: 0 };
     add_entry(&mut order, &entry(1, 0, None, None)).unwrap();
@@ -192,7 +193,7 @@ fn repeated_inserts_never_exhaust_labels() {
 }
 
 #[test]
-fn neighbor_comparisons_stay_within_budget() {
+fn number_of_neighbor_comparisons_is_limited() {
     let mut order = Order::default();
     let mut looks = 100;
     let crowd = (1..100).map(|client| order.insert_entry(&entry(client, 0, None, None), &mut looks));

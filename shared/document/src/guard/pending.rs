@@ -46,8 +46,8 @@ impl PendingUpdates {
         true
     }
 
-    /// Takes one update whose missing edit has arrived. A client's known edits have no gaps, so only its
-    /// first missing edit needs checking.
+    /// Removes and returns an update whose missing edit has arrived. The edits received from a client have no
+    /// gaps, so only the first missing edit of each client needs to be checked.
     pub(super) fn take_ready(&mut self, is_known: impl Fn(Id) -> bool) -> Option<Vec<u8>> {
         let mut after = Bound::Unbounded;
         let ready = loop {
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn ready_update_is_not_blocked_by_earlier_ones() {
+    fn ready_update_is_not_blocked_by_earlier_pending_updates() {
         let mut pending = PendingUpdates::default();
         for (client, clock) in [(1, 5), (2, 9), (2, 3), (2, 3), (3, u32::MAX)] {
             assert!(pending.push(id(client, clock), &[client as u8, clock as u8]));

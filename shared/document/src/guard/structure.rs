@@ -48,7 +48,7 @@ struct List {
 const NO_LIST: List =
     List { hash: 0, depth: 0, keyed: false, kind: UNSAID, in_sheet: false, forgotten: true };
 
-/// The reason a block has no list.
+/// The reason a block cannot be assigned to a list.
 enum PlacementError {
     /// The block could not have been produced by a well-behaved client.
     Strange,
@@ -92,7 +92,7 @@ pub(super) struct Structure {
     kind: DocumentKind,
     /// Hash of the list holding a text document's characters.
     text: u64,
-    /// Number of blocks that are not document text.
+    /// Number of blocks that contain something other than document text.
     others: usize,
     /// Number of blocks that are neither characters in `content` nor in a spreadsheet's maps.
     pub(super) extra_blocks: usize,
@@ -117,7 +117,7 @@ pub(super) struct RollbackState {
     types: Vec<Id>,
     /// Remaining budget for comparing edits between neighbors.
     looks: usize,
-    /// Blocks in the update that belong to no list.
+    /// Blocks in the update that do not belong to any list.
     pub(super) forgotten: HashSet<Id>,
     /// True if any of the discarded blocks could not have come from a well-behaved client.
     pub(super) is_strange: bool,
@@ -183,7 +183,8 @@ impl Structure {
         fit
     }
 
-    /// Returns a list's edits in order, as single-client runs. `parent` must refer to a type.
+    /// Returns a list's edits in order, grouped into runs of edits by the same client. `parent` must refer to
+    /// a shared type.
     pub(super) fn list(&self, parent: Parent<'_>, key: Option<&str>) -> impl Iterator<Item = (Id, u32)> {
         let hash = match parent {
             Parent::Root(name) => self.hash((name, key)),
@@ -220,8 +221,8 @@ impl Structure {
             .map(|delete| Id { client: delete.id.client, clock: delete.end() - 1 })
     }
 
-    /// Records each client's blocks in order, every block after its dependencies. Like Yjs, this uses a stack
-    /// of clients.
+    /// Records each client's blocks in order, making sure that a block's dependencies are recorded first.
+    /// Like Yjs, this uses a stack of clients.
     fn record_blocks(
         &mut self,
         update: &Update<'_>,
@@ -311,7 +312,7 @@ impl Structure {
         Ok(RecordOutcome::New)
     }
 
-    /// Returns a dependency of the block that is not yet known.
+    /// Returns one of the block's dependencies that has not been received yet, if any.
     fn missing_dependency(&self, block: &UpdateBlock<'_>) -> Option<Id> {
         let BlockKind::Item { origin, right_origin, parent, .. } = block.kind else { return None };
         let parent = if let Parent::Type(id) = parent { Some(id) } else { None };
@@ -410,7 +411,8 @@ impl Structure {
         }
     }
 
-    /// Checks that a block whose first edits are known continues in the same list.
+    /// Checks that the new edits in a partially recorded block belong to the same list as the edits already
+    /// recorded.
     fn check_continuation(
         &self,
         block: &UpdateBlock<'_>,
@@ -424,7 +426,7 @@ impl Structure {
         if last.hash == list.hash { Ok(list) } else { Err(PlacementError::Strange) }
     }
 
-    /// Inserts a block's new edits into its list's order.
+    /// Inserts a block's new edits at the correct position in their list.
     fn insert_in_order(
         &mut self,
         block: &UpdateBlock<'_>,
@@ -505,7 +507,7 @@ fn is_invalid_content(content: ItemContent, list: List) -> bool {
     }
 }
 
-/// One client's blocks while an update is being recorded.
+/// The queue of blocks from a single client, used while recording an update.
 struct ClientQueue<'u, 'a> {
     blocks: &'u [UpdateBlock<'a>],
     next: usize,

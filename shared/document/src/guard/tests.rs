@@ -101,7 +101,7 @@ fn edits_from_two_users_merge_and_survive_a_snapshot() {
 }
 
 #[test]
-fn duplicate_edit_is_reported_as_known() {
+fn duplicate_edit_is_reported_as_already_known() {
     let ana = client(1);
     let mut document = Document::new(DocumentKind::Text, 9);
     let update = insert(&ana, 0, "a");
@@ -378,7 +378,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn guard_matches_unguarded_engine_for_valid_edits(
+    fn valid_edits_produce_the_same_result_with_and_without_the_guard(
         edits in proptest::collection::vec((0..3usize, any::<u32>(), 0..4u32, "[a-z😀]{0,4}", any::<bool>()), 1..60),
     ) {
         let people = [client(1), client(2), client(3)];

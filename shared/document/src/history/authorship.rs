@@ -1,5 +1,5 @@
-//! Attribution of insertions and deletions. An edit belongs to the sender of the first update containing it,
-//! whatever client id it claims.
+//! Tracks who made each insertion and deletion. An edit is attributed to the sender of the first update that
+//! contains it, regardless of the edit's client id.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,8 @@ pub struct Authorship {
     pub(super) deleted: Spans,
 }
 
-/// Non-overlapping runs of edits, keyed by first id, each with its exclusive end clock.
+/// Non-overlapping runs of edits. Each run is keyed by the id of its first edit and stores its exclusive end
+/// clock.
 #[derive(Debug, Default)]
 pub(super) struct Spans(BTreeMap<Id, (u32, EditOrigin)>);
 
@@ -50,7 +51,7 @@ impl Authorship {
 }
 
 impl Spans {
-    /// Returns an edit's origin and the clock up to which subsequent edits share it.
+    /// Returns an edit's origin, and the clock at which the run of edits with that origin ends.
     pub(super) fn origin_at(&self, id: Id) -> (EditOrigin, u32) {
         match self.0.range(..=id).next_back() {
             Some((first, (end, origin))) if first.client == id.client && id.clock < *end => (*origin, *end),
@@ -61,7 +62,7 @@ impl Spans {
         }
     }
 
-    /// Assigns an origin to any of these edits that lack one.
+    /// Assigns an origin to each of the given edits that does not already have one.
     fn claim(&mut self, mut id: Id, end: u32, origin: EditOrigin) {
         while id.clock < end && origin != EditOrigin::Unknown {
             let (known, until) = self.origin_at(id);

@@ -4,7 +4,7 @@
 //!
 //! # Layout
 //!
-//! - [`authorship`]: maps edit ids to authors. [`trace`]: a document annotated with them.
+//! - [`authorship`]: maps edit ids to authors. [`trace`]: a document annotated with authorship.
 //! - [`restore`]: restores earlier content as a new edit. [`revert`]: reverts one author's edits. `writer`:
 //!   encodes such edits.
 //! - [`word_diff`]: text diffs. [`schema`]: versions and changes as returned by the service.

@@ -44,7 +44,7 @@ pub fn restore_update(
     Ok(writer.finish())
 }
 
-/// Restores the list identified by `list`. Returns its retained types.
+/// Restores the list identified by `list`. Returns the shared types that were retained.
 fn restore_list<'a>(
     writer: &mut UpdateWriter,
     now: &Trace<'_, 'a>,

@@ -13,7 +13,8 @@ struct Reverter<'t, 'l, 'a> {
     them: EditOrigin,
 }
 
-/// Returns the update that reverts the edits by `them`. Its first edit has the id `first`.
+/// Returns an update that reverts all edits made by the author `them`. The first edit in the update has the
+/// id `first`.
 pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Vec<u8> {
     let (reverting, mut writer) = (Reverter { trace, them }, UpdateWriter::new(first));
     // Each retained type, and whether this author created it.
@@ -33,7 +34,7 @@ pub fn revert_update(trace: &Trace<'_, '_>, them: EditOrigin, first: Id) -> Vec<
 }
 
 impl<'a> Reverter<'_, '_, 'a> {
-    /// Reverts a type's children. Returns the retained ones.
+    /// Reverts the changes to a shared type's children. Returns the children that were retained.
     fn revert_children(&self, writer: &mut UpdateWriter, parent: Parent<'a>) -> Vec<TraceSegment> {
         let (mut staying, mut left) = (Vec::new(), None);
         // Adjacent deleted runs are restored together, just before their old positions. Text that an offline

@@ -36,7 +36,7 @@ pub struct VersionList {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum VersionReason {
-    /// The history begins here, for example with an imported file.
+    /// This is the first version in the history, such as an imported file.
     Start,
     /// There was a pause in editing, or editing had been going on for a long time.
     Time,
@@ -50,7 +50,8 @@ pub enum VersionReason {
     Named,
 }
 
-/// A version compared with an earlier one, or with all its content attributed to authors.
+/// The differences between a version and an earlier one, or the full content of a version annotated with its
+/// authors.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Changes {
     /// The authors. Runs and cells refer to them by index.
@@ -77,7 +78,7 @@ pub struct DiffRun {
     pub text: String,
     /// How the text changed.
     pub change: DiffKind,
-    /// The author of that change.
+    /// The author of the change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub author: Option<usize>,
 }
@@ -94,14 +95,15 @@ pub enum DiffKind {
     Removed,
 }
 
-/// A sheet as a table. Deleted rows and columns appear in their original positions, unnamed.
+/// The changes to a sheet, laid out as a table. Deleted rows and columns appear in their original positions,
+/// without labels.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SheetChanges {
     /// Sheet name.
     pub name: String,
     /// Column letters.
     pub columns: Vec<String>,
-    /// The rows that have or had content.
+    /// The rows that have content in either version.
     pub rows: Vec<RowChanges>,
     /// Number of non-empty rows and columns that were omitted. Unchanged rows and columns are omitted first.
     pub omitted: usize,
@@ -121,7 +123,7 @@ pub struct RowChanges {
 pub struct TrashStatus {
     /// Document title.
     pub title: String,
-    /// True if the caller can restore it.
+    /// True if the caller can restore the document.
     pub can_restore: bool,
 }
 
@@ -144,10 +146,10 @@ pub struct TrashedDocument {
     pub created: u64,
     /// Deletion time, in Unix milliseconds.
     pub deleted: u64,
-    /// The user who deleted it.
+    /// The user who deleted the document.
     pub by: Author,
     /// True if the document retains deleted content.
     pub keep_deleted: bool,
-    /// The id of its last version.
+    /// The id of the document's last version.
     pub version: String,
 }

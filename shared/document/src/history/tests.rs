@@ -34,7 +34,7 @@ impl TrackedDocument {
 }
 
 #[test]
-fn diff_reports_whole_words_with_authors() {
+fn diff_reports_word_level_changes_and_their_authors() {
     let mut past = TrackedDocument::new();
     past.splice(EditOrigin::Earlier, 0, 0, "We meet on Monday at nine.");
     past.splice(EditOrigin::By(0), 11, 3, "Fri");

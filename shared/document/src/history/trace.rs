@@ -55,17 +55,18 @@ impl<'a> Trace<'_, 'a> {
         self.lists.roots()
     }
 
-    /// Returns the keys that a type has or had.
+    /// Returns all keys of a shared type, including deleted keys.
     pub fn keys(&self, parent: Parent<'a>) -> impl Iterator<Item = &'a str> {
         self.lists.keys(parent)
     }
 
-    /// Returns the type under a key.
+    /// Returns the shared type stored under a key.
     pub fn child(&self, parent: Parent<'a>, key: &str) -> Option<Parent<'a>> {
         self.pieces(parent, Some(key)).pop().filter(|piece| piece.removed.is_none())?.as_type()
     }
 
-    /// Returns a type's children, or all values of one of its keys, in order, including deleted ones.
+    /// Returns the children of a shared type, or all values of one of its keys. The result is in list order
+    /// and includes deleted items.
     pub fn pieces(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TraceSegment> {
         let mut pieces = Vec::new();
         let len_max = if key.is_some() { 1 } else { u32::MAX };
@@ -126,8 +127,8 @@ impl<'a> Trace<'_, 'a> {
     }
 }
 
-/// Consumes characters or values. Returns their length in clocks (one extra if needed to avoid splitting a
-/// character) and their content.
+/// Consumes characters or values, and returns their length in clock ticks along with their content. Consumes
+/// one extra tick if necessary to avoid splitting a character.
 fn take(kind: u8, rest: &mut Lib0Reader<'_>, wanted: u32) -> Option<(u32, Vec<u8>)> {
     let (mut ahead, mut len) = (rest.clone(), 0);
     while len < wanted {

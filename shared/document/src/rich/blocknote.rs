@@ -6,7 +6,8 @@
 use super::node::RichTextNode;
 use crate::update::parser::Id;
 
-/// Converts validated blocks to containers with fresh ids. `first` is the first edit in their update.
+/// Converts validated blocks to containers with fresh ids. `first` is the id of the first edit in the update
+/// that will insert them.
 pub(super) fn containers(blocks: &[RichTextNode], first: Id) -> Vec<RichTextNode> {
     let mut containers = wrap_blocks(blocks);
     // No two updates start with the same edit, so these ids are unique without randomness.

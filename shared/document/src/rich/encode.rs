@@ -80,7 +80,7 @@ impl Encoder {
         }
     }
 
-    /// Writes the header of an item spanning `len` clocks. Returns the id of the last one.
+    /// Writes the header of an item that spans `len` clock ticks. Returns the id of the item's last edit.
     fn write_item_header(&mut self, info: u8, parent: Parent<'_>, origin: Option<Id>, len: u32) -> Id {
         self.bytes.push(if origin.is_some() { info | HAS_ORIGIN } else { info });
         match (origin, parent) {

@@ -7,7 +7,7 @@ use crate::guard::EnginePanic;
 /// The reason content could not be appended to a rich text document.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RichTextError {
-    /// The document holds plain text or another application's content.
+    /// The document contains plain text or another application's content.
     #[error(
         "Rich text can only be appended to an empty document, or to a Tiptap, BlockNote or Lexical document."
     )]
@@ -47,7 +47,7 @@ impl RichTextError {
         }
     }
 
-    /// Prefixes the pointer with a member of the node's parent.
+    /// Prepends a path segment to the JSON pointer, making it relative to the parent node.
     pub(super) fn with_prefix(mut self, member: &str, index: usize) -> RichTextError {
         if let RichTextError::Invalid { pointer, .. } | RichTextError::TooDeep { pointer } = &mut self {
             pointer.insert_str(0, &format!("/{member}/{index}"));

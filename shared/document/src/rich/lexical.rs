@@ -124,7 +124,7 @@ fn convert_block(kind: &str, properties: Map<String, Value>, content: Vec<RichTe
     }
 }
 
-/// Wraps text in paragraphs. Lexical puts it directly in quotes and list items.
+/// Wraps bare text in paragraphs. Lexical stores text directly inside quotes and list items.
 fn as_blocks(content: Vec<RichTextNode>) -> Vec<RichTextNode> {
     let (mut blocks, mut line) = (Vec::new(), Vec::new());
     for node in content {
@@ -295,7 +295,7 @@ fn element(kind: &str, properties: Value, children: Vec<NewChild>) -> NewChild {
     shared_type(XML_TEXT, [usual, properties], children)
 }
 
-/// Creates a shared type from the members of these objects. Later ones override earlier ones.
+/// Creates a shared type from the properties of the given objects. Later objects take precedence.
 fn shared_type<const N: usize>(kind: u8, objects: [Value; N], children: Vec<NewChild>) -> NewChild {
     let mut properties = Map::new();
     for object in objects {

@@ -1,4 +1,5 @@
-//! Tiptap, BlockNote and Lexical rich text: read it as ProseMirror JSON, HTML or Markdown, and append to it.
+//! Reads Tiptap, BlockNote and Lexical rich text as ProseMirror JSON, HTML or Markdown, and appends content
+//! to it.
 //!
 //! ```
 //! use rustidocs_document::{TextDocument, rich};
@@ -24,7 +25,7 @@
 //!
 //! # Layout
 //!
-//! - `node`: ProseMirror JSON. `error`: reasons for rejecting it.
+//! - `node`: ProseMirror JSON. `error`: errors returned when content is rejected.
 //! - `prosemirror`, `blocknote`, `lexical`: per-dialect conversion between shared types and nodes.
 //! - `schema`: the nodes each dialect accepts. `encode`: encodes new shared types as a Yjs update.
 //! - `outline`: a sanitized, dialect-neutral model, rendered by `html` and `markdown`.
@@ -62,7 +63,7 @@ const LEXICAL_V2_ROOT: &str = "root-v2";
 /// Base byte budget for marks when reading a document. Every text run repeats its marks, so a small malicious
 /// document could otherwise exhaust memory.
 const MARK_BYTES_MIN: usize = 4 * 1024 * 1024;
-/// Additional mark budget in bytes per byte of document.
+/// The number of bytes added to the mark budget for each byte in the document.
 const MARK_BYTES_PER_BYTE: usize = 8;
 /// Per-mark overhead in bytes, excluding name and attributes.
 const MARK_BYTES: usize = 64;
@@ -143,7 +144,8 @@ impl<'a> Root<'a> {
         filled.or_else(|| Root::empty(USUAL_ROOTS.into_iter().find(was_used)?, lists, tree))
     }
 
-    /// Returns an empty root, unless the document has other text. Settings maps are allowed alongside it.
+    /// Returns an empty root, unless the document already contains other text. Maps that store settings are
+    /// ignored.
     fn empty(name: &'a str, lists: &Lists<'a>, tree: &Tree<'_, 'a>) -> Option<Root<'a>> {
         let mut others = lists.roots().into_iter().filter(|name| *name != META).map(|name| tree.root(name));
         let has_text = others.any(|root| !root.children.is_empty() || !plain_text::extract(&root).is_empty());

@@ -98,7 +98,7 @@ fn blocks(nodes: &[RichTextNode], depth: usize) -> Vec<OutlineBlock<'_>> {
     out
 }
 
-/// Appends the blocks for a node and for the nodes BlockNote has indented `under` it.
+/// Appends the blocks for a node and for its indented BlockNote children (`under`).
 fn push<'a>(
     node: &'a RichTextNode,
     under: &'a [RichTextNode],
@@ -259,7 +259,8 @@ fn is_safe_url(address: &str) -> bool {
         .is_none_or(|(scheme, _)| SAFE_SCHEMES.iter().any(|safe| safe.eq_ignore_ascii_case(scheme)))
 }
 
-/// Returns how many `open` styles, outermost first, continue into a run with the `wanted` styles.
+/// Returns the number of `open` styles, counting from the outermost, that can stay open for a run that has
+/// the `wanted` styles.
 pub(super) fn continued_style_count(open: &[InlineStyle<'_>], wanted: &[InlineStyle<'_>]) -> usize {
     open.iter().take_while(|style| wanted.iter().any(|other| is_same(style, other))).count()
 }
@@ -270,7 +271,7 @@ fn is_same(a: &InlineStyle<'_>, b: &InlineStyle<'_>) -> bool {
     matches!((a, b), (InlineStyle::Link(a), InlineStyle::Link(b)) if std::ptr::eq(*a, *b)) || a == b
 }
 
-/// Keeps the first `kept` open styles and opens the remaining wanted ones. Returns the newly opened styles.
+/// Keeps the first `kept` styles open and opens any other requested styles. Returns the newly opened styles.
 pub(super) fn reopen<'s, 'a>(
     open: &'s mut Vec<InlineStyle<'a>>,
     kept: usize,

@@ -1,7 +1,8 @@
 //! The nodes and marks each dialect accepts.
 //!
-//! y-prosemirror deletes nodes that violate the editor's schema, and Lexical stops at an unknown node.
-//! Content must therefore match the editor's default schema or use only what the document already contains.
+//! y-prosemirror deletes nodes that violate the editor's schema, and Lexical stops loading at an unknown
+//! node. Content must therefore match the editor's default schema or use only node and mark types that
+//! already appear in the document.
 
 use std::collections::HashSet;
 
@@ -34,7 +35,8 @@ const BLOCKNOTE_LINES: [&str; 5] =
     ["bulletListItem", "numberedListItem", "checkListItem", "toggleListItem", "quote"];
 /// BlockNote-specific block types that do not contain text.
 const BLOCKNOTE_LEAVES: [&str; 5] = ["divider", "image", "video", "audio", "file"];
-/// Names from ProseMirror's example schema. An editor that uses them lacks the Tiptap equivalents.
+/// Names from ProseMirror's example schema. An editor that uses these names does not support their Tiptap
+/// equivalents.
 const BASIC_NAMES: [&str; 7] =
     ["bullet_list", "ordered_list", "code_block", "hard_break", "horizontal_rule", "strong", "em"];
 /// Names that ProseMirror's example schema shares with Tiptap.

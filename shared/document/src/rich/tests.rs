@@ -67,7 +67,7 @@ fn append(name: &str, text: &mut TextDocument, content: &RichTextNode) -> RichTe
     doc(text)
 }
 
-/// Returns a document whose root holds these types.
+/// Returns a document whose root contains the given shared types.
 fn document_with(root: &str, children: &[NewChild]) -> TextDocument {
     let update = encode::update(Id { client: 1, clock: 0 }, Parent::Root(root), None, children);
     TextDocument::load(7, &update).unwrap()
@@ -132,7 +132,7 @@ fn renders_all_dialects_as_markdown() {
 }
 
 #[test]
-fn tiptap_and_lexical_accept_their_own_output() {
+fn exported_tiptap_and_lexical_content_can_be_appended_unchanged() {
     for (name, fixture) in [("tiptap", TIPTAP), ("lexical", LEXICAL)] {
         let mut text = load(fixture).0;
         let once = doc(&text);
@@ -199,7 +199,7 @@ fn content_fragment_is_detected_as_rich_text() {
 }
 
 #[test]
-fn unsupported_content_is_rejected_with_its_location() {
+fn error_for_unsupported_content_includes_its_location() {
     let deep = (0..schema::DEPTH_MAX).fold(paragraph("a"), |inner, _| block("blockquote", [inner]));
     let too_deep = "/content/0".repeat(schema::DEPTH_MAX);
     let in_task = "/content/0/content/1/type";
@@ -311,7 +311,7 @@ fn markdown_output_escapes_angle_brackets() {
 }
 
 #[test]
-fn max_nesting_uses_at_most_half_the_stack() {
+fn maximum_nesting_depth_uses_at_most_half_the_stack() {
     let kinds = [(XML_ELEMENT, "blockquote"), (XML_ELEMENT, "bulletList"), (XML_ELEMENT, "table")];
     let kinds = kinds.into_iter().chain([
         (XML_TEXT, "quote"),
@@ -335,7 +335,7 @@ fn max_nesting_uses_at_most_half_the_stack() {
 }
 
 #[test]
-fn large_marks_do_not_inflate_output() {
+fn long_link_spanning_many_text_runs_does_not_inflate_output() {
     let href = "a".repeat(100_000);
     let mut items = vec![NewChild::Format("link--AbCd+/12".into(), json!({ "href": href }))];
     for _ in 0..5_000 {

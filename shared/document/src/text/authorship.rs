@@ -18,7 +18,7 @@ impl TextDocument {
     }
 
     /// Given the character at `at`, returns the position of the next character inserted by the same client,
-    /// unless it has been deleted.
+    /// or `None` if that character has been deleted.
     pub fn inserted_next(&self, at: usize) -> Option<usize> {
         let next = self.id_at(at).map(|id| Id { clock: id.clock + 1, ..id })?;
         self.position(&Anchor::attached_to(next, AnchorSide::After))
@@ -34,7 +34,7 @@ impl TextDocument {
         (at < self.neighbor(left, AnchorSide::After, at)?).then_some(start)
     }
 
-    /// Returns true if the character at `at` was inserted after one that has been deleted.
+    /// Returns true if the character at `at` was inserted after a character that is now deleted.
     pub fn follows_deleted(&self, at: usize) -> bool {
         let origin = self.id_at(at).and_then(|id| self.origins(id)?[0]);
         let position = origin.and_then(|id| self.position(&Anchor::attached_to(id, AnchorSide::After)));

@@ -26,7 +26,8 @@ pub struct TextDocument {
     visible: VisibleText,
     observed: Changes,
     undo: Undo,
-    /// If the last edit typed a single character, that character and the position after it.
+    /// The last character typed and the position after it. Only set if the last edit inserted a single
+    /// character.
     typed: Option<(char, usize)>,
 }
 
@@ -89,7 +90,7 @@ impl TextDocument {
     }
 
     /// Returns the document's text if another application stores it outside `content`, for example as rich
-    /// text or maps. Editing here would then create a second, separate text.
+    /// text or maps. Editing such a document as plain text would create a second, unrelated body of text.
     ///
     /// # Errors
     ///
@@ -122,8 +123,8 @@ impl TextDocument {
         self.splice_all([(at..at + deleted, &*inserted)])
     }
 
-    /// Replaces sorted, disjoint ranges in one update. A repair that `amends` the user's latest edit is
-    /// undone with it. Undo ignores other repairs.
+    /// Replaces sorted, disjoint ranges in one update. If `amends` is true, the repair is undone together
+    /// with the user's latest edit. Otherwise, it is not recorded in the undo history.
     ///
     /// # Errors
     ///
@@ -269,7 +270,8 @@ impl TextDocument {
         self.document.read(|txn| Anchor::at(&self.content, txn, unit, side))
     }
 
-    /// Returns the current position of an anchor, or `None` if it is not in this text or not known yet.
+    /// Returns the current position of an anchor, or `None` if the anchor is not in this text or refers to an
+    /// edit that has not been received yet.
     pub fn position(&self, anchor: &Anchor) -> Option<usize> {
         let unit = self.document.read(|txn| anchor.utf16_offset(&self.content, txn)).ok()??;
         Some(self.visible.utf16_to_scalar(unit as usize))

@@ -38,8 +38,8 @@ pub use super::roots::CONTENT;
 /// Placeholder for a non-character embed in the visible text, so that positions match Yjs.
 pub const EMBED: char = '\u{FFFC}';
 
-/// Returns a document as plain text, for a file or readable snapshot: the text in `content`, or
-/// [`Contents::text`] if other applications have added more.
+/// Returns a document as plain text, for use in a file or a readable snapshot. This is the text in `content`,
+/// or [`Contents::text`] if other applications have added their own data.
 ///
 /// # Errors
 ///
@@ -60,7 +60,7 @@ pub fn content_text(document: &Document) -> Result<String, EnginePanic> {
     document.read(|txn| txn.get_text(CONTENT).map(|text| text.get_string(txn)).unwrap_or_default())
 }
 
-/// Returns a document's contents if it holds more than the text in `content`.
+/// Returns a document's contents if they include anything other than the text in `content`.
 ///
 /// # Errors
 ///

@@ -20,7 +20,7 @@ pub(super) enum Utf16Delta {
     Delete(u32),
 }
 
-/// Changes not made by local edits, each a list of operations.
+/// Changes that did not come from local edits. Each change is a list of operations.
 pub(super) type Changes = Arc<Mutex<Vec<Vec<Utf16Delta>>>>;
 
 /// Collects all text changes except local edits, which the caller made itself.
@@ -44,7 +44,7 @@ pub(super) fn visible_text<T: yrs::ReadTxn>(content: &TextRef, txn: &T) -> Strin
     })
 }
 
-/// Applies observed changes to the visible text, and returns them in scalars.
+/// Applies the observed changes to the visible text, and returns them as deltas measured in Unicode scalars.
 ///
 /// If half of a surrogate pair is deleted, or something is inserted between the halves, Yjs shows U+FFFD for
 /// each half without reporting it. In that case, or if the lengths differ afterward, the whole text is

@@ -22,7 +22,7 @@ fn sync(from: &TextDocument, to: &mut TextDocument) {
 }
 
 #[test]
-fn remote_typing_arrives_as_deltas() {
+fn remote_edits_are_reported_as_deltas() {
     let mut all = new_replicas(2);
     let update = all[0].splice(0, 0, "héllo\r\nworld", 0).unwrap().unwrap();
     let (steps, results) = all[1].apply(&[&update]);
@@ -54,7 +54,7 @@ fn undo_reverts_only_local_edits() {
 }
 
 #[test]
-fn pause_starts_a_new_undo_step() {
+fn pause_in_typing_starts_a_new_undo_step() {
     let mut text = new_replicas(1).remove(0);
     text.splice(0, 0, "a", 1_000).unwrap();
     text.splice(1, 0, "b", 1_100).unwrap();
@@ -81,7 +81,7 @@ fn undo_reverts_one_word_at_any_typing_speed() {
 }
 
 #[test]
-fn recent_steps_survive_undo_stack_overflow() {
+fn recent_steps_are_kept_when_the_undo_stack_is_full() {
     let mut text = new_replicas(1).remove(0);
     for at in 0..shared::limits::UNDO_STEPS_MAX {
         text.splice(at, 0, "x", 0).unwrap();

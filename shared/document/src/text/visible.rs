@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn positions_are_clamped_to_the_end() {
+    fn positions_are_clamped_to_the_text_length() {
         let visible = VisibleText::new("a😀");
         assert_eq!(
             (visible.scalar_to_utf16(9), visible.utf16_to_scalar(9), visible.line_to_scalar(9)),

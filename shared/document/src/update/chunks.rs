@@ -1,6 +1,6 @@
-//! Splits a large update, such as a multi-megabyte paste or a week of offline edits, into small ones that Yjs
-//! could have written. No chunk depends on a later one, so a client applying them in order never has to
-//! buffer any.
+//! Splits a large update, such as a multi-megabyte paste or a week of offline edits, into small, valid Yjs
+//! updates. No chunk depends on a later one, so a client that applies them in order never has to buffer a
+//! chunk.
 
 use std::ops::Range;
 
@@ -27,7 +27,7 @@ pub struct UpdateChunks {
     update: Bytes,
     /// Maximum chunk size. Only exceeded when a single value is larger.
     bytes_max: usize,
-    /// Remaining blocks, reversed. In send order, every block follows its dependencies.
+    /// The remaining blocks, in reverse order. Each block is sent after its dependencies.
     blocks: Vec<Block>,
     /// Leftover text that did not fit in the current chunk.
     begun: Option<RemainingText>,
@@ -67,7 +67,7 @@ impl UpdateChunks {
     ///
     /// # Errors
     ///
-    /// The update is invalid, or one of its values is too large for any message.
+    /// Fails if the update is invalid, or if one of its values is too large to fit in a message.
     pub fn new(
         update: Bytes,
         bounds: UpdateLimits,
@@ -133,7 +133,8 @@ impl UpdateChunks {
         Ok(sections)
     }
 
-    /// Writes as many characters as fit, and at least one. The rest goes in the next chunk.
+    /// Writes as many characters as will fit, but always at least one. The rest of the text goes in the next
+    /// chunk.
     fn take_text(&mut self, letters: RemainingText, room: usize, out: &mut Vec<u8>) -> Result<(), Lib0Error> {
         let bytes = &self.update[letters.bytes.clone()];
         let room = room.saturating_sub(2 * HEADER_BYTES_MAX);

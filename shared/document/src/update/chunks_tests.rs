@@ -1,4 +1,5 @@
-//! Tests chunking against the merge engine: applying the chunks in order equals applying the whole update.
+//! Tests chunking against the merge engine: applying the chunks in order must give the same result as
+//! applying the whole update.
 
 use proptest::prelude::*;
 use shared::limits::LONG_MESSAGE_BYTES_MAX;

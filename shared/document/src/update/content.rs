@@ -36,7 +36,7 @@ pub(crate) const XML_ELEMENT: u8 = 3;
 pub(crate) const XML_FRAGMENT: u8 = 4;
 pub(crate) const XML_HOOK: u8 = 5;
 pub(crate) const XML_TEXT: u8 = 6;
-/// A root type, whose kind the update does not specify.
+/// The tag used for root types, since an update does not specify their kind.
 pub(crate) const UNSAID: u8 = 255;
 
 /// Content of an item.
@@ -67,7 +67,7 @@ pub(super) struct ContentInfo {
     pub(super) content: ItemContent,
     /// Number of clock values the content occupies.
     pub(super) len: u32,
-    /// Number of values it contains.
+    /// Number of values in the content.
     pub(super) values: usize,
     /// True if the content round-trips through the merge engine unchanged ([`super::wrap`]).
     pub(super) is_exact: bool,
@@ -157,7 +157,7 @@ fn utf16_len(text: &str) -> Result<u32, UpdateValidationError> {
     u32::try_from(units).map_err(|_| UpdateValidationError::Clock)
 }
 
-/// Reads a shared type's tag. The flag is true if the merge engine decodes this type correctly.
+/// Reads a shared type's tag. Also returns whether the merge engine decodes this type correctly.
 fn shared_type(reader: &mut Lib0Reader<'_>) -> Result<(u8, bool), UpdateValidationError> {
     match reader.byte()? {
         kind @ (ARRAY | MAP | TEXT | XML_FRAGMENT | XML_TEXT) => Ok((kind, true)),
@@ -200,8 +200,8 @@ fn check_json(text: &str) -> Result<(), UpdateValidationError> {
 pub(crate) struct ValueInfo {
     /// Total number of values: the value itself plus all nested values.
     pub(super) values: usize,
-    /// True if it round-trips through the merge engine unchanged. The engine turns BigInt and −0 into plain
-    /// numbers and reorders object keys.
+    /// True if the value round-trips through the merge engine unchanged. The engine turns BigInt and −0 into
+    /// plain numbers and reorders object keys.
     pub(super) is_exact: bool,
 }
 
@@ -252,8 +252,8 @@ pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, UpdateVali
     }
 }
 
-/// Reads a signed number of up to 53 bits: 6 bits in its first byte, 7 in each later one. Returns true if it
-/// is −0.
+/// Reads a variable-length signed integer of up to 53 bits (6 bits in the first byte and 7 in each subsequent
+/// byte). Returns true if the value is −0.
 fn integer(reader: &mut Lib0Reader<'_>) -> Result<bool, Lib0Error> {
     let first = reader.byte()?;
     if first < 0x80 {

@@ -1,5 +1,6 @@
-//! Reads and writes shared map entries without the merge engine, which needs several microseconds and about a
-//! kilobyte per entry: most of the cost of a large spreadsheet file.
+//! Reads and writes shared map entries directly, bypassing the merge engine. The engine needs several
+//! microseconds and about a kilobyte per entry, which would dominate the cost of processing a large
+//! spreadsheet file.
 //!
 //! A [`FirstEntry`] is the first value ever written to a map key. It references its map and key directly, and
 //! has no other dependencies.
@@ -56,7 +57,7 @@ pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = FirstEntry<'a
 ///
 /// # Errors
 ///
-/// The bytes are not a valid document.
+/// Fails if the bytes are not a valid document.
 pub fn split<'a>(
     state: &'a [u8],
     keys: &[&str],
@@ -94,7 +95,7 @@ pub fn split<'a>(
 ///
 /// # Errors
 ///
-/// An update is invalid, or does not start where that client's previous one ended.
+/// Fails if an update is invalid, or does not start where the same client's previous update ended.
 pub fn join<'a>(updates: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, UpdateValidationError> {
     let mut joined = Sections::default();
     for bytes in updates {
@@ -127,7 +128,7 @@ fn entry<'a>(block: &UpdateBlock<'a>, state: &[u8]) -> Option<FirstEntry<'a>> {
 #[derive(Default)]
 struct Sections {
     blocks: BTreeMap<ClientId, Section>,
-    /// Deleted clock ranges, as start and end.
+    /// Deleted clock ranges, as (start, end) pairs.
     deletes: BTreeMap<ClientId, Vec<(u32, u32)>>,
 }
 

@@ -1,15 +1,15 @@
 //! Encoded Yjs v1 updates. They are treated as untrusted and parsed without recursion before anything reaches
 //! the merge engine.
 //!
-//! yrs decodes whatever it is given. Nested values overflow its stack, and a few bytes with a huge count or a
-//! clock near 2³² make it panic or loop. All remote bytes are therefore validated here first.
+//! yrs does not validate its input. Deeply nested values overflow its stack, and a tiny update with a huge
+//! count or a clock near 2³² can make it panic or hang. All remote data is therefore validated here first.
 //!
 //! # Layout
 //!
 //! - [`validate`]: validation without a document. Returns an update's clocks and deletions.
-//! - [`parser`]: an update as a list of blocks and deletions that borrow its bytes.
+//! - [`parser`]: parses an update into blocks and deletions that borrow from the input buffer.
 //! - [`chunks`]: splits a large update into small ones.
-//! - [`entries`]: bulk map entries, bypassing the merge engine.
+//! - [`entries`]: reads and writes map entries in bulk, bypassing the merge engine.
 //! - [`weight`]: an update's memory footprint once applied.
 //! - `content`: kinds of content, their lengths, and nested values.
 //! - `wrap`: hides content that the merge engine would alter or misread.
@@ -52,7 +52,7 @@ pub struct UpdateLimits {
 /// Policy for edits with no valid position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MisplacedEditPolicy {
-    /// The edit is applied as deleted.
+    /// The edit is applied, but its content is treated as deleted.
     Forget,
     /// The whole update is rejected.
     Refuse,
@@ -115,7 +115,7 @@ pub enum UpdateValidationError {
     /// Too many blocks or values.
     #[error("the update exceeds the limit of {0} blocks and values")]
     TooManyBlocks(usize),
-    /// Blocks from too many clients.
+    /// The update contains blocks from too many clients.
     #[error("an update can reference at most {0} clients")]
     TooManyClients(usize),
     /// A client has two block lists or two deletion lists.
@@ -159,8 +159,8 @@ pub enum UpdateValidationError {
     /// So many edits share the same insertion position that ordering them would take too long.
     #[error("too many edits at the same position")]
     Crowded,
-    /// The update depends on an unknown edit and too many are already pending. It remains in the log and can
-    /// be reread later.
+    /// The update depends on an edit that has not been received, and the pending queue is full. The update
+    /// remains in the log and can be read again later.
     #[error("too many updates have missing dependencies")]
     NoRoom,
     /// The merge engine rejected the update, or failed and was rebuilt without the update.

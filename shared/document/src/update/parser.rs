@@ -1,8 +1,8 @@
-//! An update as a list of blocks and deletions that borrow its bytes.
+//! Parses an update into a list of blocks and deletions that borrow from the input buffer.
 //!
-//! Layout of a v1 update (Yjs `encoding.js`): the number of clients. For each client: the number of its
-//! blocks, its id, its first clock, and its blocks. Then the deletions: the number of clients. For each
-//! client: its id, the number of ranges, and the ranges as clock and length.
+//! A v1 update (Yjs `encoding.js`) starts with the number of clients, followed by each client's block count,
+//! id, first clock and blocks. The deletions come next: the number of clients, followed by each client's id,
+//! range count and ranges. Each range is a clock and a length.
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -128,7 +128,7 @@ impl<'a> Update<'a> {
     ///
     /// # Errors
     ///
-    /// The update is not valid.
+    /// Fails if the update is invalid.
     pub fn measure(bytes: &[u8]) -> Result<(Weight, StateVector), UpdateValidationError> {
         let walk = Parser::run(bytes, UpdateLimits::DOCUMENT, Retention::Last)?;
         Ok((walk.weight, walk.update.blocks.iter().map(|last| (last.id.client, last.end())).collect()))
@@ -146,7 +146,7 @@ impl<'a> Update<'a> {
 
     /// Returns the value if the update only writes a single `true` or `false`. `bytes` is the parsed buffer.
     pub fn as_single_bool(&self, bytes: &[u8]) -> Option<bool> {
-        /// A count of one, then lib0's tag for each boolean.
+        /// The encoding of each boolean value: a count of 1 followed by the lib0 tag.
         const FLAGS: [([u8; 2], bool); 2] = [([1, 120], true), ([1, 121], false)];
         let [block @ UpdateBlock { kind: BlockKind::Item { content: ItemContent::Values, .. }, .. }] =
             &self.blocks[..]
@@ -386,7 +386,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Clients seen so far. The first few are stored inline, because most updates have only one.
+/// The clients seen so far. The first few are stored inline, because most updates involve only one client.
 #[derive(Default)]
 struct SeenClients {
     first: [Option<ClientId>; 4],

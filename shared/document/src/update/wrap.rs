@@ -25,11 +25,11 @@ pub(super) const MARK: &[u8] = b"\0wrapped\0";
 pub(super) const NAME_MARK: char = '\0';
 /// JSON key of a wrapped value.
 const KEY: &str = "\0";
-/// Start of a JSON object with that key.
+/// The prefix of a JSON object that contains a wrapped value.
 const KEY_JSON: &str = "{\"\\u0000\":";
 
-/// Blocks for which the content alone does not determine how to wrap them. Each block is identified by the id
-/// of its first edit.
+/// Blocks whose wrapping cannot be determined from their content alone. Each block is identified by the id of
+/// its first edit.
 #[derive(Debug, Default)]
 pub struct WrapExceptions {
     /// Blocks embedded in text that we edit.

@@ -31,7 +31,7 @@ pub struct Access {
     pub team: bool,
 }
 
-/// A user's level of access. Each role includes the previous ones.
+/// A user's level of access. Each role includes the permissions of the roles listed before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum AccessRole {

@@ -23,7 +23,7 @@ impl Author {
         serde_json::from_slice(bytes).ok().filter(|author| *author != Author::default())
     }
 
-    /// Returns true if both identify the same user or link. Names are only compared as a fallback.
+    /// Returns true if both authors refer to the same user or link. Names are only compared as a fallback.
     pub fn is_same_as(&self, other: &Author) -> bool {
         (&self.id, &self.link) == (&other.id, &other.link)
             && (self.id.is_some() || self.link.is_some() || self.name == other.name)

@@ -57,7 +57,7 @@ impl Collaborator {
         }
     }
 
-    /// The avatar initials: the first letters of the first and last words.
+    /// Returns the initials shown in the avatar, taken from the first and last words of the name.
     pub fn initials(&self) -> String {
         let mut words = self.name.split_whitespace().filter_map(|word| word.chars().next());
         let first = words.next();

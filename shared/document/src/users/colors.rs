@@ -25,8 +25,8 @@ pub fn assign_distinct_colors(mut people: Vec<(ClientId, &mut Collaborator)>) {
     }
 }
 
-/// Returns the requested color, or the next free color in the palette. Prefers colors that nobody requested,
-/// so other users keep theirs.
+/// Returns the requested color, or the next free color in the palette. Prefers colors that no one has
+/// requested, so that other users' colors do not change.
 fn color_for(person: &Collaborator, taken: &BTreeSet<String>, said: &BTreeSet<String>) -> String {
     if !taken.contains(&person.color) {
         return person.color.clone();

@@ -15,7 +15,8 @@ pub struct TeamMember {
     /// The user's email address at the identity provider.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// `admin` can do everything. Other roles apply to the documents the member has access to.
+    /// The member's role. An `admin` has full access, while other roles only apply to the documents that the
+    /// member can access.
     pub role: AccessRole,
     /// The member's type and status.
     pub state: MemberState,
@@ -43,7 +44,7 @@ pub struct AuditEntry {
     /// Entry id. Ids increase over time.
     #[serde(default)]
     pub id: String,
-    /// Unix milliseconds.
+    /// The time of the action, in Unix milliseconds.
     pub time: u64,
     /// The action performed.
     pub action: AuditAction,

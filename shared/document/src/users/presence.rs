@@ -1,5 +1,5 @@
-//! The awareness state: a user and their position. The format follows the browser editors: y-codemirror,
-//! y-monaco and y-quill write `user` and `cursor`. `sheet` is our extension.
+//! The awareness state, which describes a user and their cursor position. The `user` and `cursor` fields use
+//! the same format as y-codemirror, y-monaco and y-quill. The `sheet` field is our own extension.
 
 use serde::{Deserialize, Serialize};
 

@@ -15,7 +15,8 @@ use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Workbook};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Characters of context stored on each side of a quote. Anything shorter could match elsewhere by chance.
+/// Number of characters of context stored on each side of a quote. A shorter context could match elsewhere by
+/// chance.
 const CONTEXT_CHARS: usize = 32;
 
 /// The text or cell a thread is attached to.
@@ -42,7 +43,7 @@ pub struct TextAnchor {
     /// Yjs relative position of the quote's first character.
     #[schema(value_type = Object)]
     pub start: Anchor,
-    /// Yjs relative position of the end, attached to the last character.
+    /// Yjs relative position of the end of the quote, attached to its last character.
     #[schema(value_type = Object)]
     pub end: Anchor,
 }
@@ -129,7 +130,7 @@ impl<'d> Locator<'d> {
         CommentLocation::Text { at: range.start, length: range.len(), changed }
     }
 
-    /// `followed` is the range given by the relative positions.
+    /// Resolves an anchor's range. `followed` is the range that its relative positions currently point to.
     pub(super) fn range_from(
         &self,
         anchor: &TextAnchor,

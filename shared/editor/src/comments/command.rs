@@ -15,7 +15,7 @@ pub struct CommentCommand {
     /// A client-chosen id consisting of letters, digits, `-` and `_`. Resending a command with the same id
     /// does not run it again. Also used as the id of a new comment.
     pub id: Option<String>,
-    /// The sender's name. Only used if the token has none.
+    /// The sender's name. Only used if the token does not include a name.
     pub name: Option<String>,
     /// The change.
     #[serde(flatten)]
@@ -49,7 +49,7 @@ pub enum CommentAction {
     Accept { thread: String },
     /// Closes a suggestion without applying it.
     Reject { thread: String },
-    /// Deletes a comment. Deleting the first one deletes the thread.
+    /// Deletes a comment. Deleting a thread's first comment deletes the whole thread.
     Delete { thread: String, comment: String },
 }
 
@@ -117,7 +117,8 @@ impl CommentAction {
     ///
     /// # Errors
     ///
-    /// The sender lacks permission, or the command is malformed or conflicts with the thread.
+    /// Fails if the sender does not have permission, or if the command is malformed or conflicts with the
+    /// thread's state.
     pub fn apply(
         &self,
         id: &str,

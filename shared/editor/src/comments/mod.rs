@@ -99,7 +99,7 @@ pub struct ThreadUpdate {
 }
 
 impl Comment {
-    /// Guests who share a link are distinguished by name.
+    /// Returns true if the given user is the author. Guests who use the same link are distinguished by name.
     fn is_by(&self, user: &Author) -> bool {
         self.author.is_same_as(user) && (user.id.is_some() || self.author.name == user.name)
     }

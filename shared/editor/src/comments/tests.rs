@@ -20,7 +20,7 @@ fn named_author(name: &str) -> Author {
 }
 
 #[test]
-fn quote_never_resolves_to_different_text() {
+fn comment_anchor_never_resolves_to_unrelated_text() {
     for case in include_str!("anchors.tsv").lines().skip(1) {
         let columns: Vec<_> = case.split('\t').skip(1).map(parse_marked).collect();
         let [(first, words), (later, followed), (_, due)] = &columns[..] else { panic!("{case}") };

@@ -62,8 +62,8 @@ fn ana_and_ben() -> [Fixture; 2] {
     [ana, ben]
 }
 
-/// Commands that remove the value in B2, each with the part of the sheet it deletes and the resulting cell
-/// content.
+/// Returns the commands that remove the value in B2. Each is listed with the part of the sheet that it
+/// deletes and the resulting cell content.
 fn conflicting_commands() -> [(Value, Option<DeletedPart>, &'static str); 4] {
     [
         (json!({"do": "paste", "range": "B2", "text": "7"}), None, "7"),
@@ -106,7 +106,7 @@ fn conflict_is_reported_until_resolved() {
 }
 
 #[test]
-fn stale_command_conflicts_only_with_remote_values() {
+fn stale_command_conflicts_only_with_values_from_other_users() {
     for command in
         conflicting_commands().into_iter().map(|it| it.0).chain([json!({"do": "clear", "range": "A1:B3"})])
     {

@@ -14,7 +14,8 @@ struct Round {
     title: String,
 }
 
-/// Returns the names of all commands. They come from serde, so a new command cannot be forgotten.
+/// Returns the names of all commands. The list is obtained from serde, so new commands are included
+/// automatically.
 fn command_names() -> Vec<String> {
     let variants = |unknown: Value| {
         let error = serde_json::from_value::<Command>(unknown).unwrap_err().to_string();
@@ -102,7 +103,7 @@ fn play_all<'a>(pairs: impl Iterator<Item = [&'a str; 2]>) {
 }
 
 #[test]
-fn deleted_running_total_does_not_conflict_with_move() {
+fn deleting_a_running_total_does_not_conflict_with_a_move() {
     rounds_from(1140).next().unwrap().play(["choices", "move"]);
 }
 

@@ -57,7 +57,7 @@ fn at(address: &str) -> Position {
 }
 
 #[test]
-fn ids_track_cells_while_addresses_stay_fixed() {
+fn cell_ids_follow_moved_cells_but_addresses_do_not() {
     let mut fixture = Fixture::with_rows("a\nb\nc");
     let by_id = json!({"do": "type", "sheet": "s0", "at": ["r1", 0], "text": "id"});
     fixture.run(json!({"do": "insert", "range": "1:3", "axis": "rows"})).unwrap();
@@ -117,7 +117,7 @@ fn filter_changes_by_a_viewer_stay_local() {
 }
 
 #[test]
-fn fitting_several_columns_is_one_undo_step() {
+fn autofitting_several_columns_is_a_single_undo_step() {
     let mut fixture = Fixture::with_rows("a\tb\tc\td");
     let widths = |fixture: &Fixture| fixture.sheet().cols().sizes().collect::<Vec<_>>();
     fixture.run(json!({"do": "table", "what": "fit", "widths": [[0, 3], [1, 80.2], ["c2", 5000]]})).unwrap();
@@ -127,7 +127,7 @@ fn fitting_several_columns_is_one_undo_step() {
 }
 
 #[test]
-fn expensive_command_is_rejected_only_in_shared_process() {
+fn command_size_limit_applies_only_in_a_shared_process() {
     let mut fixture = Fixture::with_rows("x");
     let rows = json!({"do": "hide", "range": "1:10001", "axis": "rows"});
     fixture.user.bounds = CommandLimits::Shared;
@@ -176,7 +176,7 @@ fn side_effects_are_reported_as_notices() {
 }
 
 #[test]
-fn formula_refers_to_the_cells_its_author_saw() {
+fn formula_references_resolve_against_the_layout_its_author_saw() {
     let mut fixture = Fixture::with_rows("10\n20\n30");
     let (seen, home) = (fixture.document.workbook().layout(), fixture.sheet().id().clone());
     let draft = Draft::new("=SUM(A9,\"A1", &[7], &seen, &home).unwrap();

@@ -19,7 +19,7 @@ use crate::xlsx::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS};
 /// Maximum repeat count applied to a row or column. Longer runs are just padding up to the end of the sheet.
 const REPEATED_MAX: usize = 200;
 
-/// A sheet without its cells, plus its array formulas.
+/// A sheet's layout and array formulas, without the cell contents.
 type Layout = (ImportedSheet, ArrayFormulas);
 
 struct Reader<'r> {

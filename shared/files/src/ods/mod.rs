@@ -187,7 +187,7 @@ fn reference(text: &str) -> Option<String> {
     Some(if sheets.is_empty() { cells } else { format!("'{sheets}'!{cells}") })
 }
 
-/// Splits a reference at the colon outside of quotes.
+/// Splits a range reference at the colon, ignoring any colons inside quotes.
 fn corners(text: &str) -> Vec<&str> {
     let mut is_quoted = false;
     text.split(|c| {

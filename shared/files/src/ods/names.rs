@@ -53,7 +53,7 @@ pub(super) fn read(
     Ok(names)
 }
 
-/// Rebases a formula written for the cell `base` to A1.
+/// Rewrites a formula that is relative to the cell `base` so that it is relative to A1.
 fn rebase_to_a1(formula: &str, base: Option<&str>) -> Option<String> {
     let base = base
         .and_then(|base| Position::from_a1(&base.rsplit('.').next()?.replace('$', "")))

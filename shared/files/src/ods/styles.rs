@@ -12,13 +12,13 @@ use crate::losses::{LossKind, Losses};
 use crate::package::{Package, number};
 use crate::xlsx::normalize_font;
 
-/// Maximum style inheritance depth. Styles can form a cycle.
+/// Maximum style inheritance depth, which guards against inheritance cycles.
 const PARENTS_MAX: usize = 10;
 
 const KINDS: [&str; 7] =
     ["style", "number-style", "currency-style", "percentage-style", "date-style", "time-style", "text-style"];
 
-/// Long edges of Letter, Legal, A3 and A5 in points, with their ECMA-376 codes.
+/// The long-edge lengths of Letter, Legal, A3 and A5 paper in points, with their ECMA-376 codes.
 const PAPERS: [(f64, u8); 4] = [(792.0, 1), (1008.0, 5), (1190.5, 8), (595.3, 11)];
 
 /// Named colors available in number formats.

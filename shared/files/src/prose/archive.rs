@@ -13,7 +13,7 @@ use crate::package::damaged;
 ///
 /// # Errors
 ///
-/// A path is duplicated.
+/// Fails if the same path appears more than once.
 pub fn zip<'f>(files: impl IntoIterator<Item = (String, &'f [u8])>) -> Result<Vec<u8>, FileError> {
     let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
     for (path, bytes) in files {

@@ -62,7 +62,7 @@ pub enum ParagraphStyle {
     Code,
     /// A heading.
     Heading {
-        /// From 1 to 6.
+        /// The heading level, from 1 to 6.
         level: usize,
         /// The heading's index among all headings, or `None` for a heading in a footnote.
         index: Option<usize>,

@@ -74,8 +74,8 @@ fn escape_markup(text: &str) -> String {
     quick_xml::escape::escape(text.replace(is_forbidden, "")).into_owned()
 }
 
-/// Returns a URL's scheme. Anything before a colon qualifies, because browsers skip spaces and control
-/// characters there.
+/// Returns a URL's scheme. Any text before a colon is treated as a scheme, because browsers ignore spaces and
+/// control characters in that part of a URL.
 fn scheme(address: &str) -> Option<&str> {
     Some(address.split(['/', '?', '#']).next()?.split_once(':')?.0)
 }

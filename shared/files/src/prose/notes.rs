@@ -52,7 +52,7 @@ pub fn is_text(name: &str) -> bool {
 }
 
 /// Adds the blank lines needed to separate pasted Markdown blocks from the surrounding text. `before` and
-/// `after` hold that text; only two characters of each are needed.
+/// `after` only need to contain the two characters on either side of the insertion point.
 pub fn pad_for_paste(markdown: &str, before: &str, after: &str) -> String {
     let markdown = markdown.trim_end();
     let is_words = matches!(Parser::new_ext(markdown, OPTIONS).into_offset_iter().next(),

@@ -26,8 +26,8 @@ pub enum EmbedContent {
     Cells(Excerpt),
 }
 
-/// A document to export. The caller fetches everything listed by [`TextExport::embeds`] with the user's
-/// permissions and [adds](TextExport::add) it. Anything missing is counted as lost.
+/// A document to export. The caller fetches each item listed by [`TextExport::embeds`], using the user's
+/// permissions, and [adds](TextExport::add) it to the export. Missing items are reported as lost.
 #[derive(Debug, Clone, Default)]
 pub struct TextExport {
     title: String,
@@ -80,7 +80,7 @@ impl TextExport {
     ///
     /// # Errors
     ///
-    /// The combined content is too large for one file.
+    /// Fails if the combined content is too large for one file.
     pub fn add(&mut self, embed: &Embed, content: EmbedContent) -> Result<(), FileError> {
         match content {
             EmbedContent::Picture(bytes) => {
@@ -104,7 +104,7 @@ impl TextExport {
     ///
     /// # Errors
     ///
-    /// The document, or the file including its images, is too large.
+    /// Fails if the document is too large, or if its images make the exported file too large.
     pub fn export(&self, format: Format) -> Result<TextFile, FileError> {
         let mut losses = Losses::default();
         let (bytes, ending) = match format {
@@ -124,11 +124,12 @@ impl TextExport {
         Ok(TextFile { bytes, name: self.file_name(ending), content_type: format.content_type(), losses })
     }
 
-    /// Returns HTML for the clipboard. Pasting it back into a document uses the plain text version.
+    /// Returns HTML for the clipboard. If this content is pasted back into a document, the plain text version
+    /// is used instead.
     ///
     /// # Errors
     ///
-    /// The text is too large.
+    /// Fails if the text is too large.
     pub fn for_clipboard(&self) -> Result<String, FileError> {
         let losses = &mut Losses::default();
         let body = to_html::body(&ParsedMarkdown::parse(&self.expand(losses)?, self, losses), self)?;
@@ -139,7 +140,7 @@ impl TextExport {
     ///
     /// # Errors
     ///
-    /// The text is too large.
+    /// Fails if the text is too large.
     pub fn flow(&self) -> Result<(Flow, Losses), FileError> {
         let mut losses = Losses::default();
         let source = self.expand(&mut losses)?;

@@ -49,7 +49,7 @@ pub(super) struct ParsedMarkdown<'a> {
 }
 
 impl<'a> ParsedMarkdown<'a> {
-    /// Parses Markdown. A footnote the body never references stays in place as a paragraph.
+    /// Parses Markdown. An unreferenced footnote is left in place as a regular paragraph.
     pub(super) fn parse(source: &'a str, text: &TextExport, losses: &mut Losses) -> ParsedMarkdown<'a> {
         let numbers = used_notes(source);
         let mut pieces =
@@ -177,7 +177,7 @@ pub(super) fn text_until_end<'a>(events: impl Iterator<Item = Event<'a>>) -> Str
     words
 }
 
-/// Returns the indexes of the footnotes the body references, by lowercased label.
+/// Returns the indexes of the footnotes that are referenced in the body, keyed by lowercased label.
 fn used_notes(source: &str) -> BTreeMap<String, usize> {
     let (mut numbers, mut is_in_note) = (BTreeMap::new(), false);
     for event in Parser::new_ext(if source.contains("[^") { source } else { "" }, OPTIONS) {

@@ -152,7 +152,7 @@ impl<'r> Node<'r> {
         self.all(kind).next()?.fields.word()
     }
 
-    /// Returns the element holding a title's text or a series name.
+    /// Returns the element that contains a title's text or a series name.
     fn text(self) -> Option<String> {
         let text = self.all(SERIES_TEXT).next()?.fields.skip(2)?.short_text()?;
         Some(format!("<v>{}</v>", escape(text.replace('\n', " "))))

@@ -19,7 +19,8 @@ const COLS: usize = 1 << 8;
 /// Binary operators, starting at token 3.
 const OPERATORS: [&str; 15] = ["+", "-", "*", "/", "^", "&", "<", "<=", "=", ">=", ">", "<>", " ", ",", ":"];
 
-/// Index of the function whose first argument names the actual function.
+/// Index of the special function that calls another function by name. The name is passed as the first
+/// argument.
 const BY_NAME: usize = 255;
 
 /// Prefix for a reference to another file. The brackets cause the importer to use the cell's cached value.
@@ -43,7 +44,8 @@ pub(super) enum FormulaOwner {
     Name,
 }
 
-/// Decodes a formula to xlsx syntax. `bytes` holds `length` bytes of tokens, followed by the arrays.
+/// Decodes a formula to xlsx syntax. `bytes` contains `length` bytes of tokens, followed by the array
+/// constants.
 pub(super) fn decode(bytes: &[u8], length: usize, owner: FormulaOwner, globals: &Globals) -> String {
     let text = bytes.split_at_checked(length).and_then(|(tokens, extra)| {
         let mut decoder =
@@ -197,7 +199,8 @@ impl Decoder<'_> {
     }
 }
 
-/// Decodes a cell reference. The column's top two bits mark which parts have no `$`.
+/// Decodes a cell reference. The top two bits of the column field indicate whether the row and column are
+/// relative (written without `$`).
 fn corner(row: usize, col: usize, owner: FormulaOwner) -> Corner {
     let from = if let FormulaOwner::Shared(cell) = owner { cell } else { Position::default() };
     let part = |stored: usize, flag: u32, from: usize, theirs: usize, ours: usize| {

@@ -8,7 +8,8 @@ use super::{BoundSheet, read_globals, read_sheets};
 /// Parses arbitrary bytes as the record stream of an xls file. Must never panic. Returns true if the input
 /// was accepted.
 ///
-/// This covers our own parsers. It bypasses the container and the cell values, which other crates read.
+/// This only exercises our own parsers. It skips the container format and the cell values, which are parsed
+/// by other crates.
 pub fn read_xls_records(stream: &[u8]) -> bool {
     let Ok((mut globals, losses)) = read_globals(stream) else { return false };
     // A fuzzer rarely guesses a valid sheet offset, so read the same records as both kinds of sheet.

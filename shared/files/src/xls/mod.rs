@@ -47,12 +47,12 @@ struct Globals {
     sheets: Vec<BoundSheet>,
     names: Vec<DefinedName>,
     books: Vec<SupportingBook>,
-    /// Reference targets: a book, first sheet and last sheet.
+    /// The targets of references. Each consists of a workbook, a first sheet and a last sheet.
     links: Vec<[usize; 3]>,
     palette: Palette,
     /// Each font's size in twips.
     font_sizes: Vec<usize>,
-    /// The concatenated records holding every sheet's images.
+    /// The concatenated records that contain the images for all sheets.
     drawing_group: Vec<u8>,
 }
 

@@ -166,7 +166,8 @@ impl<'r> Fields<'r> {
         Some(f64::from_le_bytes(self.bytes(8)?.try_into().ok()?))
     }
 
-    /// Reads a string of this many code units. A leading flag byte gives their width: one or two bytes.
+    /// Reads a string with the given number of code units. A leading flag byte indicates whether each unit is
+    /// one or two bytes wide.
     pub(super) fn string(&mut self, count: usize) -> Option<String> {
         self.byte().and_then(|flags| self.code_units(count, flags & 1 == 1))
     }

@@ -20,7 +20,8 @@ const OPERATORS: [&str; 8] = [
     "lessThanOrEqual",
 ];
 
-/// Returns the element for a rule on these ranges. For each cell, the first matching rule wins.
+/// Returns the XML element for a rule that applies to the given ranges. For each cell, the first matching
+/// rule wins.
 pub(super) fn rule(mut fields: Fields<'_>, ranges: &[CellRange], globals: &Globals) -> Option<String> {
     let (kind, operator, lengths) = (fields.byte()?, fields.byte()?, fields.words::<2>()?);
     let format = Fields(fields.bytes(fields.0.len().checked_sub(lengths.iter().sum())?)?);

@@ -7,13 +7,13 @@ use super::records::{self, Fields, bits};
 const HORIZONTAL: [&str; 8] =
     ["general", "left", "center", "right", "fill", "justify", "centerContinuous", "distributed"];
 const VERTICAL: [&str; 2] = ["top", "center"];
-/// Border styles. All higher codes are dashed.
+/// Border styles, indexed by code. Any higher code is a dashed style.
 const LINES: [&str; 8] = ["none", "thin", "medium", "dashed", "dotted", "thick", "double", "hair"];
 
 /// Palette color indexes. Higher indexes are system colors.
 const COLORS: std::ops::Range<usize> = 8..64;
 
-/// Four bytes per color. Empty if the file uses the default palette.
+/// The color palette, with four bytes per color. Empty if the file uses the default palette.
 #[derive(Default)]
 pub(super) struct Palette(pub(super) Vec<u8>);
 

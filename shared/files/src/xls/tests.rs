@@ -174,7 +174,7 @@ fn name_that_collides_with_a_cell_address_is_prefixed() {
 }
 
 #[test]
-fn continue_records_are_grouped_correctly() {
+fn continuation_records_are_grouped_correctly() {
     use super::records::{CONTINUE, OBJ, TXO, records};
     let record = |kind: usize| [&[kind as u8, (kind >> 8) as u8, 18, 0][..], &[1; 18]].concat();
     let stream = [OBJ, CONTINUE, TXO, CONTINUE, CONTINUE, CONTINUE].map(record).concat();

@@ -24,7 +24,8 @@ const ROW_POINTS: f64 = 12.75;
 const COL_POINTS: f64 = 48.0;
 const DIGIT_POINTS: f64 = 5.25;
 
-/// Leading bytes of the URL link class id. Other links point to files (MS-OSHARED 2.3.7.2).
+/// The first bytes of the class id that identifies a URL hyperlink. Hyperlinks with any other class id point
+/// to files (MS-OSHARED 2.3.7.2).
 const URL_MONIKER: [u8; 4] = [0xe0, 0xc9, 0xea, 0x79];
 
 /// A sheet, as fragments of its xlsx XML.
@@ -35,13 +36,13 @@ pub(super) struct Worksheet {
     around: String,
     /// Each shared formula's length and tokens, keyed by its first cell.
     shared: HashMap<Position, (usize, Vec<u8>)>,
-    /// The most recent formula's cell. The next record may hold its tokens.
+    /// The cell of the most recently read formula. The formula's tokens may be in the next record.
     latest: Position,
     is_frozen: bool,
     margins: [f64; 4],
     /// Custom column widths in points.
     widths: Vec<(std::ops::RangeInclusive<usize>, f64)>,
-    /// The ranges the following conditional formats apply to.
+    /// The ranges to which the subsequent conditional format records apply.
     formatted: Vec<CellRange>,
     /// Hyperlinked ranges and their URLs.
     links: Vec<(CellRange, String)>,
@@ -61,7 +62,7 @@ struct Row {
 #[derive(Default)]
 struct Cell {
     style: usize,
-    /// The `f` element, or empty.
+    /// The cell's `f` element, or an empty string if there is none.
     formula: String,
     /// The first cell of the shared or array formula that this cell belongs to.
     first: Option<Position>,

@@ -46,7 +46,8 @@ fn plotted_series(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) ->
     all.map(|cells| cells.map(|range| range.map(|range| (sheet.name.clone(), range)))).collect()
 }
 
-/// Parses a sheet-qualified reference. Returns `None` for anything else, such as a name or another file.
+/// Parses a sheet-qualified reference. Returns `None` for anything else, such as a defined name or a
+/// reference to another file.
 fn reference(text: &str) -> Option<(String, CellRange)> {
     match &scan(text).ok()?[..] {
         [FormulaToken::Reference { sheet: Some(name), target, .. }] if !name.contains('[') => {
@@ -248,7 +249,7 @@ fn labels(points: &Element) -> Option<Vec<String>> {
     (labels.iter().map(|label| label.len() + 3).sum::<usize>() <= LABELS_BYTES_MAX).then_some(labels)
 }
 
-/// Returns `None` if the series' values are not in a single range.
+/// Reads a chart series. Returns `None` if its values are not in a single range.
 fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme) -> Option<ChartSeries> {
     let cells = |part: &Element| Some(part.joined_text("f")).filter(|text| reference(text).is_some());
     let (points, labels) = match (theirs.child("cat"), theirs.child("xVal")) {

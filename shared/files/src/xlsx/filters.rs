@@ -12,7 +12,8 @@ use crate::element::Element;
 use crate::losses::{LossKind, Losses};
 use crate::package::{flag, number};
 
-/// Reads a sheet or table filter. We support one per sheet, and keep the first that has conditions.
+/// Reads a sheet or table filter. Only one filter per sheet is supported, so the first filter that has
+/// conditions is kept.
 pub(super) fn read(theirs: &Element, sheet: &mut ImportedSheet, losses: &mut Losses) {
     let (Some(range), columns) = (range(&theirs.start), theirs.find_all("filterColumn")) else { return };
     let columns: Vec<&Element> = columns.into_iter().filter(|column| !column.children.is_empty()).collect();

@@ -167,16 +167,17 @@ pub(crate) fn range_names(names: &[(String, String)]) -> BTreeSet<String> {
 /// Maximum formula length in UTF-16 code units. Excel rejects files with longer formulas.
 pub(super) const UNITS_MAX: usize = 8_192;
 
-/// Returns true if a formula can be exported. `LET` and `LAMBDA` parameters would need their own prefixes.
+/// Returns true if a formula can be exported. Formulas that use `LET` or `LAMBDA` cannot, because their
+/// parameters would need special prefixes.
 pub(super) fn can_be_written(formula: &str) -> bool {
     let upper = formula.to_uppercase();
     formula.encode_utf16().count() <= UNITS_MAX
         && !["LET(", "LAMBDA("].iter().any(|function| upper.contains(function))
 }
 
-/// Returns true if a formula operates element-wise on a range, such as `=SUM(A1:A3*2)`. It must be exported
-/// as an array formula, or other applications use only one cell of the range. `ranges` holds the uppercased
-/// range names.
+/// Returns true if a formula operates element-wise on a range, such as `=SUM(A1:A3*2)`. Such a formula must
+/// be exported as an array formula, or other applications will use only one cell of the range. `ranges`
+/// contains the range names in uppercase.
 fn is_array(formula: &str, ranges: &BTreeSet<String>) -> bool {
     let mut is_array = false;
     for_each_range(formula, ranges, |RangeExpression { calls, is_operand, .. }| {
@@ -197,7 +198,7 @@ struct RangeExpression<'a> {
     calls: &'a [Call<'a>],
     /// True if the subexpression is next to an operator.
     is_operand: bool,
-    /// False for `INDIRECT`, and for `OFFSET` without a size, which usually return one cell.
+    /// False for calls that usually return a single cell, namely `INDIRECT` and `OFFSET` without a size.
     is_certain: bool,
 }
 
@@ -317,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn element_wise_formulas_are_array_formulas() {
+    fn element_wise_formulas_are_treated_as_array_formulas() {
         let names = [("Price", "=Sheet1!$A$1:$A$3"), ("Rate", "=Sheet1!$B$1")];
         let ranges = range_names(&names.map(|(name, cells)| (name.to_owned(), cells.to_owned())));
         for array in [

@@ -197,8 +197,8 @@ impl WorksheetLayout {
         }
     }
 
-    /// Converts text that is centered across empty cells into merged cells. `across` holds the styles with
-    /// that alignment.
+    /// Converts text that is centered across empty cells into merged cells. `across` lists the styles that
+    /// use this alignment.
     pub(super) fn merge_centered(&mut self, across: &BTreeSet<usize>, cells: &[ImportedCell]) {
         let is_filled = |at: &Position| cells.binary_search_by_key(at, |cell| cell.at).is_ok();
         let centered: Vec<Position> =

@@ -9,8 +9,8 @@ use crate::element::Element;
 use crate::losses::{LossKind, Losses};
 use crate::package::{Package, number};
 
-/// Author name prefix that identifies a threaded comment. The accompanying note is only a placeholder that
-/// refers the reader to a newer application.
+/// Author name prefix that identifies a threaded comment. The accompanying note is only a placeholder telling
+/// the user to open the file in a newer application.
 const CONVERSATION: &str = "tc=";
 
 /// Reads a worksheet part's notes.

@@ -65,8 +65,8 @@ pub(super) fn read(
     Ok(found.into_iter().take(SHEET_RULES_MAX).map(|(_, range, rule)| (range, rule)).collect())
 }
 
-/// Rebases a rule to one of its ranges. The original formula is relative to the first cell of all the ranges
-/// combined.
+/// Adjusts a rule's formula to be relative to one of the rule's ranges. The original formula is relative to
+/// the first cell of all the ranges combined.
 fn rebase_rule(rule: &Rule, all: CellRange, own: CellRange) -> Option<Rule> {
     let (Test::Formula, [Operand::Text(formula)]) = (rule.test, &rule.values[..]) else {
         return Some(rule.clone());

@@ -21,7 +21,7 @@ use crate::package::{Package, attribute, number};
 /// Error values that end in `!` and could be mistaken for a sheet prefix.
 const ERRORS: [&str; 7] = ["#REF!", "#NUM!", "#VALUE!", "#DIV/0!", "#NULL!", "#SPILL!", "#CALC!"];
 
-/// Maximum depth of nested name expansion. A name can refer to itself.
+/// Maximum depth of nested name expansion, which guards against self-referential names.
 const DEPTH_MAX: usize = 16;
 
 /// A file's sheets, tables and names. Sheets are identified by their index in the file.
@@ -32,7 +32,7 @@ pub(crate) struct WorkbookScope {
     pub(super) tables: Vec<(usize, SheetTable, bool)>,
     /// The new name for each sheet-scoped name, keyed by sheet and lowercased name.
     local: BTreeMap<(usize, String), String>,
-    /// Formulas of names that are relative to the cell using them, keyed by lowercased name.
+    /// The formulas of defined names that contain relative references, keyed by lowercased name.
     relative: BTreeMap<String, String>,
 }
 

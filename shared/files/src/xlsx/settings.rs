@@ -84,8 +84,8 @@ fn target(link: &Element, addresses: &HashMap<&str, &str>) -> String {
     link.attribute("location").map_or_else(|| address.to_owned(), |place| format!("{address}#{place}"))
 }
 
-/// Writes a sheet's settings and links, before its cells. `printed` holds the print area and the rows
-/// repeated at the top of each page.
+/// Writes a sheet's settings and links. Called before the cells are written. `printed` contains the print
+/// area and the rows to repeat at the top of each page.
 pub(super) fn write(
     out: &mut Worksheet,
     sheet: &ImportedSheet,

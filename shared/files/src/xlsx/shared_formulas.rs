@@ -1,5 +1,5 @@
-//! Shared formulas (ECMA-376 part 1, 18.3.1.40). When a formula is filled across many cells, only one stores
-//! the text. The others refer to it by index.
+//! Shared formulas (ECMA-376 part 1, 18.3.1.40). When a formula is filled across many cells, only one cell
+//! stores the formula text, and the others refer to it by index.
 //!
 //! The formula is relative to the cell that stores it. This is not always the first cell of the `ref` range,
 //! because Excel keeps the old `ref` when a user overwrites that cell.
@@ -23,7 +23,7 @@ pub(super) struct SharedFormulas {
 }
 
 impl SharedFormulas {
-    /// Returns a cell's formula, if it is known yet.
+    /// Returns a cell's formula, if its definition has already been read.
     pub(super) fn formula(&mut self, at: Position, found: XlsxFormulaMetadata) -> Option<String> {
         match found {
             XlsxFormulaMetadata::Normal { formula } => Some(formula).filter(|formula| !formula.is_empty()),

@@ -186,7 +186,7 @@ fn line(border: &Border) -> FormatBorder {
     }
 }
 
-/// Parses `#rrggbb`. The document can contain any string here.
+/// Parses a `#rrggbb` color. The value comes from the document and may be malformed.
 pub(super) fn rgb(color: &str) -> Option<rust_xlsxwriter::Color> {
     let digits = color.strip_prefix('#').filter(|digits| digits.len() == 6)?;
     u32::from_str_radix(digits, 16).ok().map(rust_xlsxwriter::Color::RGB)

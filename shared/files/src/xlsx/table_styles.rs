@@ -25,7 +25,7 @@ struct PartStyle {
     between_cols: Option<Border>,
 }
 
-/// A file's table styles by name, each with its regions by type.
+/// A file's table styles, keyed by name. Each style maps region types to their formatting.
 pub(super) struct TableStyles(HashMap<String, HashMap<String, PartStyle>>);
 
 impl TableStyles {

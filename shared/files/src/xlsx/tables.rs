@@ -52,7 +52,8 @@ pub(super) fn read(
     Ok(())
 }
 
-/// A table with no header starts one row higher, where the header would be.
+/// Reads a table. If it has no header row, it is treated as starting one row higher, where the header would
+/// be.
 fn table(theirs: &Element, has_headings: bool, theme: &Theme) -> Option<SheetTable> {
     let mut range = range(&theirs.start)?;
     range.first_row = range.first_row.checked_sub(usize::from(!has_headings))?;
@@ -74,7 +75,8 @@ fn table(theirs: &Element, has_headings: bool, theme: &Theme) -> Option<SheetTab
     })
 }
 
-/// Writes a sheet's tables, before its cells. Returns the names of those that xlsx cannot represent.
+/// Writes a sheet's tables. Called before the cells are written. Returns the names of any tables that xlsx
+/// cannot represent.
 pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet) -> Vec<String> {
     let mut is_written = |table: &SheetTable| {
         let columns: Vec<TableColumn> =

@@ -43,7 +43,7 @@ impl Theme {
         self.0.get(number).map(|color| adjust_lightness(*color, 1.0, 0.0))
     }
 
-    /// Reads a worksheet color. Returns `None` for automatic.
+    /// Reads a worksheet color. Returns `None` if the color is set to automatic.
     pub(super) fn cell_color(&self, color: &Element) -> Option<String> {
         let numbered = || {
             number(&color.start, "indexed")

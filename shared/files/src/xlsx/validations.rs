@@ -14,7 +14,7 @@ use crate::package::{Package, flag};
 /// Maximum number of ranges written per list.
 const RANGES_MAX: usize = 100;
 
-/// Reads a worksheet part's lists. Other validation rules are lost.
+/// Reads the drop-down lists in a worksheet part. Other validation rules are not imported.
 pub(super) fn read(
     package: &mut Package<'_>,
     sheet: &str,

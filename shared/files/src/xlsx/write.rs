@@ -46,7 +46,7 @@ const COMPRESSION_LEVEL: u8 = 2;
 /// a number. Stripped from the finished file.
 const TEXT_MARK: &str = "\u{e0f5}\u{e0f6}";
 
-/// Writes a document. `arrays` holds each sheet's spill ranges.
+/// Writes a document. `arrays` contains each sheet's spill ranges.
 pub(crate) fn write(
     workbook: &Workbook,
     values: &Values,

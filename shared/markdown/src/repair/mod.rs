@@ -1,4 +1,4 @@
-//! Cleans up markup that several users inserted at the same place (docs/decisions/colliding-markup.md).
+//! Cleans up markup that several users inserted at the same position (docs/decisions/colliding-markup.md).
 //!
 //! Any peer can delete duplicate markup, because all peers choose the same occurrence to keep. Repairs that
 //! insert text are only made by the author of the marker or row. Positions in this module are character
@@ -224,8 +224,8 @@ impl Repair<'_> {
         }
     }
 
-    /// Fixes the number restored on a list item that another user has since indented. A nested list must
-    /// start at 1.
+    /// Corrects a list item's number if it was restored after another user indented the item. A nested list
+    /// must start at 1.
     fn first_number(&mut self, above: &Line, line: &Line) {
         let [outer, inner] = [above, line].map(|line| Prefix::parse(&line.text));
         let start = line.start + inner.lead.len();
@@ -239,8 +239,9 @@ impl Repair<'_> {
         }
     }
 
-    /// Adds a blank line after the local user's text if another user's block has turned it into a paragraph
-    /// directly above a list. In Markdown, only an item numbered 1 can interrupt a paragraph.
+    /// Adds a blank line between the local user's text and the list below it, if a block inserted by another
+    /// user has turned that text into a paragraph. In Markdown, only an item numbered 1 can interrupt a
+    /// paragraph.
     fn swallowed_item(&mut self, line: &Line, below: &Line) {
         if !["", "1"].contains(&Prefix::parse(&below.text).digits())
             && !line.text.trim().is_empty()
@@ -252,7 +253,7 @@ impl Repair<'_> {
         }
     }
 
-    /// Repairs `- [xx]`.
+    /// Repairs a checkbox that has duplicate check marks, such as `- [xx]`.
     fn checkbox(&mut self, line: &Line) {
         let prefix = Prefix::parse(&line.text);
         let Some(rest) = line.text[prefix.len()..].strip_prefix('[').filter(|_| prefix.is_item()) else {

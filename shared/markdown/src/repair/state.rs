@@ -19,8 +19,8 @@ pub struct TableRepairState {
     rows: VecDeque<DeletedRow>,
     /// True once another user has changed a table. Until then, undo needs no repair.
     pub(super) is_shared: bool,
-    /// True once another user's table change has been received in real time. Until then, any text may come
-    /// from the local user's previous session.
+    /// True once a table change has been received from another user in real time. Until then, any of the text
+    /// could have been written by the local user in a previous session.
     pub(super) is_live: bool,
 }
 

@@ -16,7 +16,7 @@ pub(super) enum DiffStatus {
     Inserted,
 }
 
-/// A character. `at` is its position after the change, or the position where it was deleted.
+/// A character in the diff. `at` is its position after the change, or the position from which it was deleted.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct DiffChar {
     pub(super) value: char,

@@ -18,7 +18,8 @@ use crate::tables::{NEW_CELL, cells, is_delimiter_row, is_row};
 const TABLE_CHARS_MAX: usize = 200_000;
 const COLUMNS_MAX: usize = 128;
 
-/// Prefix for a new row that holds text recovered from a deleted row, whose author may be offline.
+/// Prefix for a new row that contains text recovered from a deleted row. The author of that text may be
+/// offline.
 const RESCUE_ROW: &str = "\n|";
 
 type Splices = Vec<(Range<usize>, String)>;
@@ -85,7 +86,8 @@ struct TableRepair<'a> {
 }
 
 impl<'a> TableRepair<'a> {
-    /// Returns `None` unless the header and delimiter rows changed in lockstep, as they do for a command.
+    /// Returns `None` unless the header and delimiter rows changed in the same way, as they do when a table
+    /// command is used.
     fn new(
         document: &'a TextDocument,
         cause: ChangeCause,
@@ -177,7 +179,7 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Applies column changes to a row that was added concurrently with them.
+    /// Applies column changes to a row that was added concurrently and therefore missed them.
     fn catch_up(&mut self, row: &DiffRow<'_>) {
         for (index, fate) in self.header.statuses().into_iter().enumerate() {
             let cell = |index| row.cells[self.old_index(index)];
@@ -265,8 +267,8 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Handles text that belongs to a previously deleted row. It ends up after a closing pipe, where it would
-    /// be hidden or break the table.
+    /// Handles text that belongs to a previously deleted row. Such text ends up after a closing pipe, where
+    /// it would be hidden or would break the table.
     fn clear_tail(&mut self, row: &DiffRow<'_>) {
         let Range { start, end } = row.tail.range();
         let is_stranded =
@@ -390,7 +392,8 @@ impl<'a> TableRepair<'a> {
     }
 }
 
-/// Returns false if a deletion starts or ends inside a cell or row, as it can in a script's diff.
+/// Returns false if a deletion starts or ends in the middle of a cell or row, which can happen when a script
+/// edits the document.
 fn deletes_whole_parts(rows: &[DiffRow<'_>]) -> bool {
     let fates = rows[0].statuses();
     let is_clean = |[left, right]: &[Segment<'_>; 2]| {

@@ -29,8 +29,8 @@ const DOCUMENTS: [&str; 6] = [
 const TABLE: &str =
     "| ant | bee | cat |\n| --- | --- | --- |\n| dog | elk | fox |\n| gnu | hen | jay |\n| owl | pig | ram |";
 
-/// Anchor, head, a command's name, and the text that is typed after the selection. Without a command, the
-/// text replaces the selection.
+/// A user action, consisting of the selection's anchor and head, a command name, and the text to type after
+/// the selection. If there is no command, the text replaces the selection.
 type Action = (usize, usize, &'static str, String);
 
 /// The properties of each word, by word and property name. A repeated word can have several values.
@@ -201,7 +201,8 @@ impl Round {
     }
 }
 
-/// Describes how each word is rendered. Fails if markup shows, or if a table row has the wrong length.
+/// Describes how each word is rendered. Fails if any markup is visible, or if a table row has the wrong
+/// number of cells.
 fn appearance(text: &str) -> Result<Appearance, String> {
     let (mut words, mut open, mut task) = (Appearance::new(), Vec::new(), None);
     let (mut headers, mut column) = (BTreeMap::new(), 0);
@@ -424,7 +425,7 @@ fn command_names() -> Vec<&'static str> {
 }
 
 #[test]
-fn every_command_pair_preserves_intent() {
+fn every_pair_of_concurrent_commands_preserves_user_intent() {
     check_rounds(&command_names(), &DOCUMENTS, cases(None, Some(30_000)));
 }
 
@@ -488,7 +489,7 @@ fn check_all(rounds: &[Round]) {
 }
 
 #[test]
-fn table_rewritten_by_script_is_left_alone() {
+fn table_rewritten_by_a_script_is_not_modified() {
     for seed in 0..cases(500, 20_000) {
         let mut random = Rng::from_seed(seed);
         let mut pick = |count: usize| random.below(count as u64) as usize;

@@ -13,7 +13,7 @@ impl ClientConfig {
     /// or retry.
     ///
     /// # Errors
-    /// A human-readable message if the node is unreachable or replies with an error.
+    /// Fails with a human-readable message if the node is unreachable or replies with an error.
     pub async fn query_node(&self, node: &Address, words: &[&str]) -> Result<Value, String> {
         let deadline = Instant::now() + ANSWER_MAX;
         let failed = |why: std::io::Error| format!("{node}: {why}");

@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn delays_double_up_to_the_cap_and_reset() {
+    fn delays_double_up_to_the_maximum_and_can_be_reset() {
         let mut rng = Rng::from_seed(1);
         let mut backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(40));
         for whole in [10, 20, 40, 40] {

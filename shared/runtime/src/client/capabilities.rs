@@ -17,7 +17,7 @@ use shared::resp::Value;
 /// How long a primary's probe results are cached.
 const KNOWN_FOR: Duration = Duration::from_secs(10);
 
-/// Cache lifetime for the probe results of a primary with an unsafe setting. The setting is likely to be
+/// How long probe results are cached for a primary that has an unsafe setting, which is likely to be
 /// corrected soon.
 const UNSAFE_FOR: Duration = Duration::from_millis(500);
 

@@ -84,16 +84,17 @@ impl Command {
         self
     }
 
-    /// Marks the command as idempotent, so the client can resend it if the reply is lost. Read-only commands
-    /// are idempotent automatically.
+    /// Marks the command as idempotent, so that the client can resend it if the reply is lost. Read-only
+    /// commands are always treated as idempotent.
     #[must_use]
     pub fn idempotent(mut self) -> Command {
         self.idempotent = true;
         self
     }
 
-    /// Allows the command to block on the server for this long (`XREAD BLOCK`), on top of the configured
-    /// timeouts. Blocking commands share a dedicated connection so they do not hold up others.
+    /// Allows the command to block on the server for the given duration (`XREAD BLOCK`), in addition to the
+    /// configured timeouts. Blocking commands share a separate connection so that they do not delay other
+    /// commands.
     #[must_use]
     pub fn blocking_for(mut self, time: Duration) -> Command {
         self.blocks = time;
@@ -220,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_determine_the_route() {
+    fn command_is_routed_by_its_keys() {
         let slot = Slot::for_key(b"{a}");
         assert_eq!(Command::new("MGET").key("{a}1").key("{a}2").route(), &Route::Slot(slot));
         assert_eq!(Command::new("MGET").key("a").key("b").route(), &Route::Cross);

@@ -19,8 +19,8 @@ pub struct ClientConfig {
     pub encryption: Option<Encryption>,
     /// Connect timeout, including the handshake.
     pub connect_deadline: Duration,
-    /// How long the client waits for data from the server while a reply is outstanding before it closes the
-    /// connection.
+    /// How long the client waits for data from the server while a reply is outstanding. If this timeout
+    /// expires, the connection is closed.
     pub reply_deadline: Duration,
     /// Overall call timeout, including redirects, reconnects and backoff.
     pub call_deadline: Duration,
@@ -43,7 +43,7 @@ pub enum ParseUrlError {
          rediss://…"
     )]
     Scheme(String),
-    /// A node is not `HOST:PORT`.
+    /// A node address is not in `HOST:PORT` format.
     #[error(transparent)]
     Address(#[from] BadAddress),
     /// The user or password is not percent-encoded UTF-8: a `%` is missing its two hex digits, or the bytes

@@ -59,7 +59,7 @@ enum PayloadKind {
 
 /// Selects the connection to use for each attempt.
 pub(crate) trait LaneSelector {
-    /// A value held during an attempt, and dropped if it fails.
+    /// A guard that is held during an attempt and dropped if the attempt fails.
     type Guard;
 
     /// Selects the connection for an attempt on this node.
@@ -184,8 +184,8 @@ impl Core {
         Ok(core)
     }
 
-    /// Delivers a payload along its route, following `MOVED` and `ASK`. Attempts that failed without effect
-    /// are retried with backoff until the deadline.
+    /// Routes a payload to the right node, following `MOVED` and `ASK` redirects. Failed attempts that had no
+    /// effect are retried with backoff until the deadline.
     pub(crate) async fn deliver<E: LaneSelector>(
         &self,
         payload: &Payload,

@@ -18,7 +18,7 @@ pub struct DurabilityGuarantee {
 }
 
 impl DurabilityGuarantee {
-    /// Returns true if a saved edit is on its primary's disk.
+    /// Returns true if saved edits are guaranteed to be on the primary's disk.
     pub fn is_on_disk(&self) -> bool {
         self.disk == DiskGuarantee::Before
     }
@@ -51,8 +51,8 @@ impl Client {
     /// output is a human-readable sentence.
     ///
     /// # Errors
-    /// A primary does not respond, cannot write to disk ([`ClientError::Disk`]), or has an unsafe setting.
-    /// The client then rejects edits until the setting is changed.
+    /// Fails if a primary does not respond, cannot write to disk ([`ClientError::Disk`]), or has an unsafe
+    /// setting. The client then rejects edits until the setting is changed.
     pub async fn durability_guarantee(&self) -> Result<DurabilityGuarantee, ClientError> {
         let (core, map) = (self.core(), self.slot_map());
         let asked = map.shards().iter().map(|shard| core.capabilities.refresh(core, &shard.primary));
@@ -71,10 +71,10 @@ impl Client {
         Ok(DurabilityGuarantee { disk, replica, is_cluster: map.is_cluster() })
     }
 
-    /// Checks the settings before writing to this key without a barrier.
+    /// Checks the server settings before a write to this key that does not use a durability barrier.
     ///
     /// # Errors
-    /// The key's owner does not respond, or a primary has an unsafe setting.
+    /// Fails if the key's owner does not respond, or a primary has an unsafe setting.
     pub async fn check_settings(&self, key: &str) -> Result<(), ClientError> {
         let core = self.core();
         if let Some(owner) = self.slot_map().owner(shared::slot::Slot::for_key(key.as_bytes())) {

@@ -10,7 +10,8 @@ use crate::tls::{ClientTls, HostnameVerification};
 /// The certificates a client trusts and presents. Parameter names follow redis-py.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Encryption {
-    /// `ssl_ca_certs`: CA certificates for verifying servers. `None` uses the system's.
+    /// `ssl_ca_certs`: CA certificates for verifying servers. If `None`, the system's CA certificates are
+    /// used.
     pub authorities: Option<PathBuf>,
     /// `ssl_certfile`: the client certificate, for servers that request one.
     pub certificate: Option<PathBuf>,
@@ -25,7 +26,7 @@ impl Encryption {
     /// Parses a URL's query string, ignoring unrelated parameters.
     ///
     /// # Errors
-    /// An `ssl_` parameter is unknown or has an invalid value.
+    /// Fails if an `ssl_` parameter is unknown or has an invalid value.
     pub fn from_query(query: &str) -> Result<Encryption, ParseUrlError> {
         let mut encryption = Encryption::default();
         for pair in query.split('&').filter(|pair| pair.starts_with("ssl_")) {
@@ -55,7 +56,7 @@ impl Encryption {
     /// Loads the files. Called for each connection, so certificates can be rotated without a restart.
     ///
     /// # Errors
-    /// A message explaining why a file is unusable.
+    /// Returns a message explaining why a file could not be used.
     pub async fn load(&self) -> Result<ClientTls, String> {
         let files = self.clone();
         let read = task::spawn_blocking(move || files.read()).await;
@@ -81,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parses_file_paths_from_query() {
+    fn parses_file_paths_from_url_query_string() {
         let read = Encryption::from_query;
         let query = "protocol=3&ssl_ca_certs=/etc/my%20ca.pem&ssl_certfile=/a.pem&ssl_check_hostname=False";
         let encryption = read(query).unwrap();

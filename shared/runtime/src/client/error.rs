@@ -22,8 +22,8 @@ pub enum ClientError {
     /// because it is not idempotent.
     #[error("the command may or may not have been executed: {0}")]
     Unknown(String),
-    /// The deadline passed before the command was executed. If the command is idempotent, it may have been
-    /// executed without a reply.
+    /// The deadline passed before the command was executed. An idempotent command may still have been
+    /// executed if its reply was lost.
     #[error("deadline exceeded: {0}")]
     Deadline(String),
     /// No cluster node is reachable.
@@ -59,7 +59,7 @@ pub enum ClientError {
     UnexpectedReply {
         /// The command name.
         command: String,
-        /// The reply, truncated.
+        /// A truncated copy of the reply.
         answer: String,
     },
     /// A server sent invalid RESP.

@@ -30,8 +30,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// A request fails as described for [`Client::call`], or a reply is not a count
-    /// ([`ClientError::UnexpectedReply`]).
+    /// Returns the same errors as [`Client::call`], or [`ClientError::UnexpectedReply`] if a reply is not a
+    /// count.
     pub async fn dbsize(&self) -> Result<u64, ClientError> {
         let mut keys = 0;
         for (_, answer) in self.each_primary(&Command::new("DBSIZE")).await {
@@ -61,12 +61,12 @@ pub struct Scan {
 }
 
 impl Scan {
-    /// The next page, which may be empty; `None` at the end.
+    /// Returns the next page, which may be empty, or `None` when the scan is complete.
     ///
     /// # Errors
     ///
-    /// The request fails as described for [`Client::call`], or the reply is not a scan page
-    /// ([`ClientError::UnexpectedReply`]). The next call retries the same page.
+    /// Returns the same errors as [`Client::call`], or [`ClientError::UnexpectedReply`] if the reply is not a
+    /// scan page. The next call retries the same page.
     pub async fn next_page(&mut self) -> Result<Option<Vec<Bytes>>, ClientError> {
         let Some(node) = self.nodes.last() else { return Ok(None) };
         let command = Command::new("SCAN")

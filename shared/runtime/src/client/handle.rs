@@ -53,8 +53,8 @@ impl Client {
         Ok(Client { core, hub, publishers, watches: Arc::default() })
     }
 
-    /// Like [`Client::connect`], with default settings and a URL: `redis://[USER:PASSWORD@]HOST:PORT,…` or
-    /// `rediss://…`.
+    /// Like [`Client::connect`], but uses the default settings and takes a URL:
+    /// `redis://[USER:PASSWORD@]HOST:PORT,…` or `rediss://…`.
     ///
     /// # Errors
     ///
@@ -70,7 +70,8 @@ impl Client {
         config
     }
 
-    /// Executes a command on the owner of its key. A command without a key goes to any primary.
+    /// Executes a command on the node that owns its key. A command without a key is sent to an arbitrary
+    /// primary.
     ///
     /// # Errors
     ///
@@ -108,8 +109,8 @@ impl Client {
         Ok(self.core.deliver(&payload, &FixedLane(Lane::Calls)).await?.values)
     }
 
-    /// Subscribes to a sharded channel on its slot's owner. Returns once the server confirms; every message
-    /// published after that is delivered.
+    /// Subscribes to a sharded channel on the node that owns its slot. Returns once the server confirms the
+    /// subscription. Every message published after that is delivered.
     ///
     /// # Errors
     ///
@@ -148,7 +149,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// The error from the last node tried, if none returns a slot map.
+    /// If no node returns a slot map, returns the error from the last node tried.
     pub async fn refresh(&self) -> Result<(), ClientError> {
         topology::refresh(&self.core).await
     }

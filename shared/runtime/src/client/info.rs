@@ -23,7 +23,7 @@ impl<'a> Info<'a> {
         self.field("maxmemory_policy").filter(|policy| *policy != "noeviction")
     }
 
-    /// A replica's primary, from the `replication` section.
+    /// Returns the address of the replica's primary, as listed in the `replication` section.
     pub(crate) fn primary(self) -> Option<Address> {
         Some(Address::new(self.field("master_host")?, self.field("master_port")?.parse().ok()?))
     }

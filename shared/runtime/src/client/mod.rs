@@ -1,4 +1,4 @@
-//! A client for a cluster (ours, Redis or Valkey) or a standalone server.
+//! A client for a RustiDocs, Redis or Valkey cluster, or for a standalone server.
 //!
 //! Calls from all tasks are pipelined over one connection per node. A call follows `MOVED` and `ASK`, and
 //! retries with backoff after `TRYAGAIN`, `CLUSTERDOWN`, `LOADING` and lost connections, until its deadline.
@@ -16,12 +16,12 @@
 //!
 //! # Layout
 //!
-//! - [`Client`]: the handle.
+//! - [`Client`]: the client handle.
 //! - [`config`], [`address`], [`encryption`], [`error`], [`command`]: API types.
-//! - `core`: payload delivery: routing, sending, redirects and backoff.
-//! - [`slot_map`], `topology`: the owner of each slot, kept up to date.
+//! - `core`: payload delivery, including routing, sending, redirects and backoff.
+//! - [`slot_map`], `topology`: track which node owns each slot.
 //! - `redirect`, [`backoff`]: error reply classification and retry delays.
-//! - `nodes`, `connection`: links to nodes, and the pipelines on them.
+//! - `nodes`, `connection`: node links and their pipelined connections.
 //! - [`subscription`]: channel subscriptions.
 //! - [`fan_out`]: commands sent to every primary. `admin`: one-off commands to one node.
 //! - [`near_cache`]: values cached in this process until they change.

@@ -22,7 +22,7 @@ pub(crate) enum Lane {
     /// Document edits. There are two connections, so edits can continue on one while a durability barrier
     /// blocks the other.
     Publish(u8),
-    /// Watched transactions. Watches are per connection.
+    /// Transactions that use `WATCH`, whose state is specific to each connection.
     Watch(u8),
     /// Test writes that verify edits can be saved. Kept separate so that waiting for their confirmation does
     /// not delay edits.

@@ -1,18 +1,19 @@
-//! Classifies error replies to decide on a retry (Redis Cluster specification, redirection and resharding).
+//! Classifies error replies to decide whether to retry (Redis Cluster specification, redirection and
+//! resharding).
 
 use super::address::Address;
 use shared::resp::ServerError;
 use shared::slot::Slot;
 
-/// The action to take on an error reply. A retry is only chosen if the command had no effect.
+/// The action to take on an error reply. A command is only retried if it had no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RetryDecision {
     /// `MOVED`: the slot now belongs to another node.
     Moved(Slot, Address),
     /// `ASK`: another node must execute this one command, after `ASKING`.
     Ask(Address),
-    /// A transient error, so the client retries later. Examples: a migrating or unowned slot, a node loading
-    /// its data, a full disk, a missing replica.
+    /// A transient error, such as a migrating or unassigned slot, a node that is still loading its data, a
+    /// full disk, or a missing replica. The client retries later.
     Later,
     /// The node is not, or is no longer, a primary, so the slot map is stale.
     NotPrimary,

@@ -9,7 +9,7 @@ use shared::slot::Slot;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SlotMap {
     shards: Vec<Shard>,
-    /// Index of the owning shard, for each slot.
+    /// Maps each slot to the index of the shard that owns it.
     owners: Box<[Option<u16>]>,
     cluster: bool,
     /// True if a redirect has patched the map since it was fetched, so the new owner's replicas are unknown.
@@ -150,7 +150,7 @@ impl SlotMap {
     }
 }
 
-/// Parses a `CLUSTER SLOTS` node entry: host, port, id, and more.
+/// Parses a `CLUSTER SLOTS` node entry, which starts with the host, port and id.
 fn node(value: &Value, asked: &Address) -> Option<Address> {
     let [host, port, ..] = value.elements()? else { return None };
     address(host, port, asked)
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn redirect_moves_one_slot() {
+    fn redirect_updates_the_owner_of_only_one_slot() {
         let mut map = SlotMap::standalone(Address::new("a", 1));
         map.set_owner(slot(5), Address::new("b", 2));
         assert_eq!(map.owner(slot(5)).unwrap().to_string(), "b:2");

@@ -18,7 +18,7 @@ use shared::limits::CLUSTER_NODES_MAX;
 use shared::resp::Value;
 use shared::slot::Slot;
 
-/// Minimum interval between slot map refreshes, so a burst of redirects triggers only one.
+/// Minimum interval between slot map refreshes, so that a burst of redirects triggers only one refresh.
 const REFRESH_REST: Duration = Duration::from_millis(50);
 
 /// The current slot map.
@@ -44,7 +44,7 @@ impl Topology {
         Arc::clone(&self.map.read())
     }
 
-    /// Notifies the receiver whenever the map changes.
+    /// Returns a receiver that is notified whenever the map changes.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.version.subscribe()
     }
@@ -92,9 +92,9 @@ pub(crate) async fn refresh_loop(core: Weak<Core>, refresh_wanted: Arc<Notify>, 
     }
 }
 
-/// Queries nodes in turn for the slot map: first the known nodes, starting at a random one, then the seeds.
-/// If a non-cluster node turns out to be a replica, its primary is queried instead, so that the client
-/// follows a failover.
+/// Queries nodes for the slot map one at a time. Known nodes are tried first, starting with a random node,
+/// followed by the seeds. If a non-cluster node turns out to be a replica, its primary is queried instead, so
+/// that the client follows a failover.
 pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
     let known = core.topology.map();
     let mut nodes: Vec<Address> = known

@@ -32,7 +32,7 @@ pub(crate) struct Watches {
 /// Result of a watched transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub enum WatchOutcome {
-    /// The transaction ran. Contains its commands' replies.
+    /// The transaction was executed. Contains the reply to each command.
     Done(Vec<Value>),
     /// A key changed after it was read, or its slot migrated. Nothing was executed, and the caller should
     /// read the keys again.

@@ -1,4 +1,4 @@
-//! Connection halves, for a task that reads and writes concurrently.
+//! The read and write halves of a connection, which let a task read and write concurrently.
 
 use std::io;
 use std::pin::Pin;

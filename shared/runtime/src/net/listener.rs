@@ -17,7 +17,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// The address is in use, is not local, or requires privileges.
+    /// Fails if the address is in use, is not local, or requires privileges.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<TcpListener> {
         tcp::TcpListener::bind(address).await.map(TcpListener)
     }
@@ -26,7 +26,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// The OS cannot accept the connection, for example because the process has too many open files.
+    /// Fails if the OS cannot accept the connection, for example because the process has too many open files.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
         Ok((TcpStream(Transport::Plain(stream)), peer))
@@ -36,7 +36,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// The OS cannot report the socket's address.
+    /// Fails if the OS cannot report the socket's address.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_addr()
     }
@@ -47,7 +47,7 @@ impl TcpListener {
 ///
 /// # Errors
 ///
-/// The address is in use, is not local, or requires privileges.
+/// Fails if the address is in use, is not local, or requires privileges.
 pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     tcp::listen(address, backlog).map(TcpListener)
 }
@@ -65,7 +65,7 @@ impl DetachedStream {
     ///
     /// # Errors
     ///
-    /// The runtime cannot deregister the socket.
+    /// Fails if the runtime cannot deregister the socket.
     pub fn from(stream: TcpStream) -> io::Result<DetachedStream> {
         let (socket, session) = match stream.0 {
             Transport::Plain(socket) => (socket, None),
@@ -81,7 +81,7 @@ impl DetachedStream {
     ///
     /// # Errors
     ///
-    /// The runtime cannot register the socket.
+    /// Fails if the runtime cannot register the socket.
     pub fn attach(self) -> io::Result<TcpStream> {
         let socket = self.socket.attach()?;
         Ok(TcpStream(match self.session {

@@ -50,7 +50,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The name cannot be resolved, or none of its addresses accepts the connection.
+    /// Fails if the name cannot be resolved, or none of its addresses accepts the connection.
     pub async fn connect(to: impl ToSocketAddrs) -> io::Result<TcpStream> {
         tcp::TcpStream::connect(to).await.map(|stream| TcpStream(Transport::Plain(stream)))
     }
@@ -79,7 +79,8 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The connection is already encrypted, `host` is not a valid name, or the TLS session cannot be set up.
+    /// Fails if the connection is already encrypted, `host` is not a valid name, or the TLS session cannot be
+    /// set up.
     pub fn with_client_tls(self, tls: &ClientTls, host: &str) -> io::Result<TcpStream> {
         self.into_encrypted(|stream| tls.connect(stream, host))
     }
@@ -88,7 +89,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The connection is already encrypted, or the TLS session cannot be set up.
+    /// Fails if the connection is already encrypted, or the TLS session cannot be set up.
     pub fn with_server_tls(self, tls: &ServerTls) -> io::Result<TcpStream> {
         self.into_encrypted(|stream| tls.accept(stream))
     }
@@ -110,7 +111,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The connection is lost, or either side fails to verify the other. The error gives the reason.
+    /// Fails if the connection is lost or either side cannot verify the other. The error gives the reason.
     pub async fn handshake(&mut self) -> io::Result<()> {
         let Transport::Encrypted(stream) = &mut self.0 else { return Ok(()) };
         let stream = stream.get_mut();
@@ -123,12 +124,12 @@ impl TcpStream {
         done
     }
 
-    /// Returns true if the peer on a plaintext connection starts with a TLS handshake. Waits for the first
-    /// byte without consuming it.
+    /// Returns true if the first data received on a plaintext connection is a TLS handshake. Waits for the
+    /// first byte without consuming it.
     ///
     /// # Errors
     ///
-    /// The connection is lost before any data arrives.
+    /// Fails if the connection is lost before any data arrives.
     pub async fn begins_with_tls(&self) -> io::Result<bool> {
         let Transport::Plain(stream) = &self.0 else { return Ok(false) };
         let mut first = [0];
@@ -160,7 +161,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The OS cannot report the socket's address.
+    /// Fails if the OS cannot report the socket's address.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.with_socket(tcp::TcpStream::local_addr)
     }
@@ -169,7 +170,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The socket is no longer connected.
+    /// Fails if the socket is no longer connected.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.with_socket(tcp::TcpStream::peer_addr)
     }
@@ -178,7 +179,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The OS rejects the socket option.
+    /// Fails if the OS rejects the socket option.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
         self.with_socket(|stream| stream.set_nodelay(nodelay))
     }
@@ -233,7 +234,8 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The runtime is shutting down. A broken connection may not surface until the next read or write.
+    /// Fails if the runtime is shutting down. A broken connection may not surface until the next read or
+    /// write.
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         match &self.0 {
             Transport::Plain(stream) => stream.ready(interest).await,
@@ -245,7 +247,8 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The runtime is shutting down. A broken connection may not surface until the next read or write.
+    /// Fails if the runtime is shutting down. A broken connection may not surface until the next read or
+    /// write.
     pub async fn readable(&self) -> io::Result<()> {
         self.ready(Interest::READABLE).await.map(drop)
     }
@@ -254,7 +257,8 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The runtime is shutting down. A broken connection may not surface until the next read or write.
+    /// Fails if the runtime is shutting down. A broken connection may not surface until the next read or
+    /// write.
     pub async fn writable(&self) -> io::Result<()> {
         self.ready(Interest::WRITABLE).await.map(drop)
     }
@@ -346,7 +350,7 @@ impl AsyncWrite for TcpStream {
 ///
 /// # Errors
 ///
-/// The OS rejects a socket option, for example because `after` is zero or too long.
+/// Fails if the OS rejects a socket option, for example because `after` is zero or too long.
 pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     stream.with_socket(|stream| tcp::keep_alive(stream, after))
 }

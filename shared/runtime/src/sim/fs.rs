@@ -70,7 +70,7 @@ pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The simulated disk is full or broken, or the process was killed.
+/// Fails if the simulated disk is full or broken, or the process was killed.
 pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     writable_host()?;
     disk::create_dir_all(path)
@@ -80,7 +80,7 @@ pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The path does not exist, or the process was killed.
+/// Fails if the path does not exist, or the process was killed.
 pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
     live_host()?;
     disk::metadata(path)
@@ -90,7 +90,7 @@ pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
 ///
 /// # Errors
 ///
-/// The file does not exist, or the process was killed.
+/// Fails if the file does not exist, or the process was killed.
 pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     live_host()?;
     disk::read(path)
@@ -100,7 +100,7 @@ pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 ///
-/// The directory does not exist, or the process was killed.
+/// Fails if the directory does not exist, or the process was killed.
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
     live_host()?;
     disk::read_dir(path)
@@ -110,7 +110,7 @@ pub fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
 ///
 /// # Errors
 ///
-/// The file does not exist or is not UTF-8, or the process was killed.
+/// Fails if the file does not exist or is not UTF-8, or the process was killed.
 pub fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
     live_host()?;
     disk::read_to_string(path)
@@ -120,7 +120,7 @@ pub fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
 ///
 /// # Errors
 ///
-/// The directory does not exist, or the process was killed.
+/// Fails if the directory does not exist, or the process was killed.
 pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     live_host()?;
     disk::remove_dir_all(path)
@@ -130,7 +130,7 @@ pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The file does not exist, or the process was killed.
+/// Fails if the file does not exist, or the process was killed.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     let host = live_host()?;
@@ -148,7 +148,7 @@ pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// `from` does not exist, the simulated disk is full or broken, or the process was killed.
+/// Fails if `from` does not exist, the simulated disk is full or broken, or the process was killed.
 pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     writable_host()?;
     disk::rename(from, to)
@@ -158,17 +158,17 @@ pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The directory does not exist, the simulated disk is full or broken, or the process was killed.
+/// Fails if the directory does not exist, the simulated disk is full or broken, or the process was killed.
 pub fn write(path: impl AsRef<Path>, bytes: impl AsRef<[u8]>) -> io::Result<()> {
     writable_host()?;
     disk::write(path, bytes)
 }
 
-/// Makes a directory's created, renamed and removed entries durable.
+/// Syncs a directory so that file creations, renames and deletions in it are durable.
 ///
 /// # Errors
 ///
-/// The directory does not exist, the simulated disk is broken, or the process was killed.
+/// Fails if the directory does not exist, the simulated disk is broken, or the process was killed.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
     syncable_host()?;
     disk::sync_dir(dir)
@@ -178,8 +178,8 @@ pub fn sync_dir(dir: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The file already exists, its directory is missing, the simulated disk is full or broken, or the process
-/// was killed.
+/// Fails if the file already exists, its directory is missing, the simulated disk is full or broken, or the
+/// process was killed.
 pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).open(path)?;
     file.write_all(bytes)?;
@@ -191,7 +191,7 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The simulated disk is full or broken, or the process was killed.
+/// Fails if the simulated disk is full or broken, or the process was killed.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
     create_dir_all(path)
 }
@@ -262,8 +262,9 @@ impl OpenOptions {
     ///
     /// # Errors
     ///
-    /// The file exists or is missing when the options require otherwise, or the process was killed. Creating
-    /// a file also fails if the simulated disk is full or broken.
+    /// Fails if the options require a new file but it already exists, if they require an existing file but it
+    /// is missing, or if the process was killed. Creating a file also fails if the simulated disk is full or
+    /// broken.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = path.as_ref().to_owned();
         let host = if self.makes && !disk::exists(&path) { writable_host()? } else { live_host()? };
@@ -297,7 +298,7 @@ impl File {
     ///
     /// # Errors
     ///
-    /// The file does not exist, or the process was killed.
+    /// Fails if the file does not exist, or the process was killed.
     pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new().read(true).open(path)
     }
@@ -306,8 +307,8 @@ impl File {
     ///
     /// # Errors
     ///
-    /// The directory does not exist, or the process was killed. Creating a new file also fails if the
-    /// simulated disk is full or broken.
+    /// Fails if the directory does not exist, or the process was killed. Creating a new file also fails if
+    /// the simulated disk is full or broken.
     pub fn create(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new().write(true).create(true).truncate(true).open(path)
     }
@@ -315,7 +316,7 @@ impl File {
     /// Locks the file for this process.
     ///
     /// # Errors
-    /// Another process holds the lock.
+    /// Fails if another process holds the lock.
     pub fn try_lock(&self) -> Result<(), TryLockError> {
         let host = live_host().map_err(TryLockError::Error)?;
         if !host.lock(&self.path) {
@@ -329,7 +330,7 @@ impl File {
     ///
     /// # Errors
     ///
-    /// The simulated file system cannot duplicate the handle.
+    /// Fails if the simulated file system cannot duplicate the handle.
     pub fn try_clone(&self) -> io::Result<File> {
         Ok(File {
             path: self.path.clone(),
@@ -345,7 +346,7 @@ impl File {
     ///
     /// # Errors
     ///
-    /// The file does not exist, or the process was killed.
+    /// Fails if the file does not exist, or the process was killed.
     pub fn metadata(&self) -> io::Result<Metadata> {
         live_host()?;
         self.file.metadata()
@@ -355,7 +356,7 @@ impl File {
     ///
     /// # Errors
     ///
-    /// The simulated disk is full or broken, or the process was killed.
+    /// Fails if the simulated disk is full or broken, or the process was killed.
     pub fn set_len(&self, length: u64) -> io::Result<()> {
         writable_host()?;
         match &mut *self.orphan.lock() {
@@ -369,7 +370,7 @@ impl File {
     ///
     /// # Errors
     ///
-    /// The simulated disk is broken, or the process was killed. A full disk is not an error.
+    /// Fails if the simulated disk is broken, or the process was killed. A full disk is not an error.
     pub fn sync_all(&self) -> io::Result<()> {
         syncable_host()?;
         if self.orphan.lock().is_some() { Ok(()) } else { self.file.sync_all() }
@@ -379,7 +380,7 @@ impl File {
     ///
     /// # Errors
     ///
-    /// The simulated disk is broken, or the process was killed. A full disk is not an error.
+    /// Fails if the simulated disk is broken, or the process was killed. A full disk is not an error.
     pub fn sync_data(&self) -> io::Result<()> {
         self.sync_all()
     }
@@ -499,7 +500,7 @@ impl Seek for File {
 ///
 /// # Errors
 ///
-/// The simulated disk is full or broken, or the process was killed.
+/// Fails if the simulated disk is full or broken, or the process was killed.
 pub fn reserve(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
     writable_host().map(drop)
 }

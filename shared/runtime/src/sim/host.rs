@@ -1,5 +1,5 @@
-//! A simulated machine. Provides controls for the simulation driver, and machine state for the tasks running
-//! on it.
+//! A simulated machine. The simulation driver uses it to control the machine, and tasks use it to access the
+//! machine's state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

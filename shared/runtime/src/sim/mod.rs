@@ -2,7 +2,8 @@
 //!
 //! # Layout
 //!
-//! - [`host`]: machine controls: freeze it, kill its process, set its clock, break its disk.
+//! - [`host`]: controls for freezing a machine, killing its process, setting its clock and injecting disk
+//!   failures.
 //! - `fs`, `tcp`, `task`, `time`: the simulated versions of the modules in `rustidocs_runtime`.
 //!
 //! # Limits of the simulation
@@ -32,7 +33,7 @@ thread_local! {
     static STRUCK: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Injects the named bug, enabling the deliberately faulty code that checks for that name. Tests use this to
+/// Injects the named bug by enabling the deliberately faulty code path associated with it. Tests use this to
 /// verify that the bug is detected.
 pub fn inject_bug(name: &'static str) {
     PLANTED.set(name);

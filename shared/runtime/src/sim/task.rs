@@ -103,7 +103,7 @@ impl Handle {
         task
     }
 
-    /// No-op: the machine's only runtime is already current.
+    /// Does nothing, because a simulated machine has only one runtime, which is always current.
     pub fn enter(&self) -> impl Sized + use<> {}
 }
 

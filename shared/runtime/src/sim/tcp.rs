@@ -35,7 +35,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// Nothing is listening at the address, or it is unreachable on the simulated network.
+    /// Fails if nothing is listening at the address, or it is unreachable on the simulated network.
     pub async fn connect(to: impl ToSocketAddrs) -> io::Result<TcpStream> {
         TcpStream::from_turmoil(turmoil::net::TcpStream::connect(to).await?)
     }
@@ -67,7 +67,8 @@ impl TcpStream {
         Ok(())
     }
 
-    /// Reads available bytes without blocking. No other task may be waiting on the connection.
+    /// Reads available bytes without blocking. Must not be called while another task is waiting on the
+    /// connection.
     ///
     /// # Errors
     ///
@@ -96,7 +97,7 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The connection is lost before any data arrives.
+    /// Fails if the connection is lost before any data arrives.
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
         poll_fn(|cx| self.stream.lock().poll_peek(cx, &mut buffer)).await?;
@@ -232,7 +233,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// The port is in use, or the address is unsupported.
+    /// Fails if the port is in use, or the address is unsupported.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<TcpListener> {
         turmoil::net::TcpListener::bind(address).await.map(TcpListener)
     }
@@ -261,7 +262,7 @@ impl TcpListener {
 ///
 /// # Errors
 ///
-/// The port is in use, or the address is unsupported.
+/// Fails if the port is in use, or the address is unsupported.
 pub fn listen(address: SocketAddr, _: u32) -> io::Result<TcpListener> {
     match pin!(turmoil::net::TcpListener::bind(address)).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(listener) => listener.map(TcpListener),

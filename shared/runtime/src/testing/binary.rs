@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-/// The node, from the `cluster` crate.
+/// The name of the node binary, built from the `cluster` crate.
 pub const NODE: &str = "rustidocs-node";
 
-/// The document service, from the `doc-service` crate.
+/// The name of the document service binary, built from the `doc-service` crate.
 pub const SERVER: &str = "rustidocs-server";
 
-/// The desktop app, from the `desktop-client` crate.
+/// The name of the desktop app binary, built from the `desktop-client` crate.
 pub const DESKTOP: &str = "rustidocs";
 
 /// The path of one of our binaries, built in the same profile as the running test.
@@ -26,9 +26,9 @@ pub fn workspace_binary(name: &str) -> PathBuf {
     path
 }
 
-/// The server binary set in `RUSTIDOCS_OTHER_SERVER`, if any. It is used in place of redis-server, and of
-/// rustidocs-node in clusters. `cargo xtask test --all` uses this to run the service tests on Valkey and a
-/// recent Redis.
+/// Returns the server binary specified by `RUSTIDOCS_OTHER_SERVER`, if any. It replaces redis-server, and
+/// also replaces rustidocs-node in clusters. `cargo xtask test --all` uses this to run the service tests
+/// against Valkey and a recent Redis version.
 pub fn other_server() -> Option<PathBuf> {
     std::env::var_os("RUSTIDOCS_OTHER_SERVER").map(PathBuf::from)
 }

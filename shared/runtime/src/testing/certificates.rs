@@ -6,7 +6,7 @@ use std::process::Command;
 use super::binary;
 use crate::fs::{create_dir_all, write};
 
-/// openssl config sections: permitted uses for the CA and for the certificates it issues.
+/// OpenSSL configuration sections that define the permitted uses of the CA and the certificates it issues.
 const EXTENSIONS: &str = "\
 [req]
 distinguished_name = none

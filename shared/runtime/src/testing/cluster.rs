@@ -68,12 +68,12 @@ impl Cluster {
         &self.nodes[index]
     }
 
-    /// Returns a node mutably, for killing or starting it.
+    /// Returns a mutable reference to a node so that it can be killed or started.
     pub fn node_mut(&mut self, index: usize) -> &mut TestNode {
         &mut self.nodes[index]
     }
 
-    /// Every node.
+    /// Returns all nodes.
     pub fn nodes(&self) -> &[TestNode] {
         &self.nodes
     }

@@ -1,4 +1,4 @@
-//! HTTP requests using curl, as in the guides.
+//! Sends HTTP requests with curl, the same way the guides do.
 
 use std::process::Command;
 

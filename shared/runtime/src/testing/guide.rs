@@ -47,7 +47,7 @@ impl Servers {
         servers
     }
 
-    /// Maps each host name to an IP address. `numbers` holds the address number for each machine.
+    /// Maps each host name to an IP address. Each machine's address is derived from its entry in `numbers`.
     pub fn map_host_names(&self, numbers: &[u8]) {
         for own in 0..numbers.len() {
             // Debian resolves a machine's own name to loopback.

@@ -12,11 +12,11 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::{BlockingConnection, Process, TestDir, binary, wait};
 
-/// Port of the first node on each machine. Additional nodes use the following ports.
+/// Port of the first node on each machine. Additional nodes use consecutive ports.
 const FIRST_PORT: u16 = 7000;
 /// Port of the document service on a machine.
 const SERVICE_PORT: u16 = 8080;
-/// Name of the namespace that holds the bridge.
+/// Name of the network namespace that contains the bridge.
 const SWITCH: &str = "switch";
 
 /// Environment variable that is set for the child process of [`isolated`].
@@ -43,7 +43,8 @@ pub fn isolated(body: impl FnOnce()) {
     assert!(status.success(), "the isolated test failed: {status}");
 }
 
-/// Namespaces, links and the bridge. The kernel removes them when the [`isolated`] test ends.
+/// The network namespaces, links and bridge that make up the emulated machines. The kernel removes them when
+/// the [`isolated`] test ends.
 #[derive(Debug)]
 pub struct Machines {
     count: u8,
@@ -218,7 +219,7 @@ impl RemoteServer {
         answer.as_str().map_or_else(|| answer.to_string(), str::to_owned)
     }
 
-    /// A field of `INFO replication`. `name` ends with a colon.
+    /// Returns a field from `INFO replication`. `name` must include the trailing colon.
     pub fn replication(&self, name: &str) -> String {
         let info = self.wire().call(&["INFO", "replication"]);
         let mut lines = info.as_str().expect("a text").lines();
@@ -297,7 +298,7 @@ impl MultiHostCluster {
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
 
-    /// All services share one secret.
+    /// Returns the path of the secret file shared by all services.
     fn secret_file(&self) -> String {
         self.folder.path().join("secret").display().to_string()
     }

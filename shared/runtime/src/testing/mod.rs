@@ -1,4 +1,5 @@
-//! Helpers for tests with real servers (feature `testing`, never in a release build).
+//! Helpers for tests that use real servers. Requires the `testing` feature and is never included in release
+//! builds.
 //!
 //! Everything here panics with a clear message instead of returning errors. Functions block unless noted.
 //! Values clean up on drop, killing processes and removing directories.
@@ -21,8 +22,8 @@
 //! - [`wait`]: polling with a deadline. [`ports`]: free ports. [`test_dir`]: temporary directories.
 //! - [`process`]: a child process and its log. [`binary`]: paths to our binaries. [`wire`]: a blocking RESP
 //!   connection. [`transcript`]: recent traffic, printed when a test fails.
-//! - [`node`]: one server. [`cluster`]: several servers. [`service`]: the document service. [`npm`]: Node.js
-//!   packages. [`script`]: Node.js scripts. [`certificates`]: for TLS.
+//! - [`node`]: a single server. [`cluster`]: a cluster of servers. [`service`]: the document service.
+//!   [`npm`]: Node.js packages. [`script`]: Node.js scripts. [`certificates`]: TLS certificates.
 //! - [`machines`]: a cluster on a network that can be partitioned. [`guide`]: runs the guides' commands on
 //!   those machines. [`office`]: LibreOffice.
 //! - [`resp_properties`]: RESP properties that hold for any input.

@@ -21,7 +21,7 @@ pub enum ServerBinary {
 /// port.
 pub const TLS_PORT: &str = "TLS_PORT";
 
-/// A server on its own port. It can be killed and restarted with the same files.
+/// A test server that listens on its own port. It can be killed and restarted with the same data files.
 #[derive(Debug)]
 pub struct TestNode {
     program: ServerBinary,
@@ -78,7 +78,7 @@ impl TestNode {
         node
     }
 
-    /// Starts a standalone redis-server without persistence, with extra `options`.
+    /// Starts a standalone redis-server with persistence disabled, passing it the extra `options`.
     pub fn redis(parent: &Path, options: &[&str]) -> TestNode {
         TestNode::start_in(ServerBinary::Redis, parent, options)
     }

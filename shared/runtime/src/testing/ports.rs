@@ -13,7 +13,8 @@ use crate::fs::{File, create_dir_all};
 use crate::rng::Rng;
 
 const FIRST: u64 = 10_500;
-/// Chosen so that an allocated port never collides with a bus port, even at the end of a consecutive range.
+/// The upper limit for port allocation, chosen so that an allocated port never collides with a bus port, even
+/// at the end of a consecutive range.
 const LAST: u64 = FIRST + BUS_OFFSET as u64 - 100;
 
 /// Offset from a port to its bus port.
@@ -27,7 +28,7 @@ pub fn free_port() -> u16 {
     consecutive_free_ports(1)
 }
 
-/// Reserves `count` consecutive ports, for servers that need several, and returns the first.
+/// Reserves `count` consecutive ports and returns the first. Used for servers that need more than one port.
 pub fn consecutive_free_ports(count: u16) -> u16 {
     let folder = std::env::temp_dir().join("rustidocs-test-ports");
     create_dir_all(&folder).expect("a folder for the locks of ports");

@@ -1,4 +1,4 @@
-//! Child processes, their logs and signals.
+//! Spawns child processes, captures their logs and sends them signals.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};

@@ -11,7 +11,7 @@ use std::sync::Once;
 
 /// Maximum number of reads and writes recorded per thread.
 const ENTRIES_MAX: usize = 8;
-/// Larger reads and writes are truncated.
+/// Maximum number of bytes recorded per read or write. Longer entries are truncated.
 const ENTRY_BYTES_MAX: usize = 1_500;
 
 struct Entry {

@@ -5,7 +5,8 @@ use std::thread;
 
 use crate::time::{Duration, Instant, sleep};
 
-/// Timeout for [`until`], long enough for a failover on a machine busy with a build.
+/// Timeout for [`until`]. It is long enough for a failover to complete even while the machine is running a
+/// build.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Initial and maximum polling intervals. Most waits are short.

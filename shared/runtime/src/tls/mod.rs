@@ -4,7 +4,7 @@
 //!
 //! - [`ServerTls`], [`ClientTls`]: server and client configuration. [`super::net`] applies them to its
 //!   connections.
-//! - [`pem`]: PEM files. [`TrustError`]: why a server is not trusted.
+//! - [`pem`]: PEM files. [`TrustError`]: server verification errors.
 //! - `stream`: a TLS session over a socket. `session`: the session itself, without I/O.
 
 pub mod pem;
@@ -65,7 +65,7 @@ impl FromStr for Versions {
 pub enum ClientCertificates {
     /// No certificate is requested.
     Ignored,
-    /// A certificate is optional, but if presented must be signed by these CAs.
+    /// A client certificate is optional. If the client presents one, it must be signed by one of these CAs.
     Optional(RootCertificates),
     /// Every client must present a certificate signed by these CAs.
     Required(RootCertificates),
@@ -79,7 +79,7 @@ impl ServerTls {
     /// Creates a server configuration with this certificate. `protocols` are the ALPN protocol names.
     ///
     /// # Errors
-    /// A file has no usable content, or the key does not match the certificate.
+    /// Fails if a file has no usable content, or the key does not match the certificate.
     pub fn new(
         identity: &Identity,
         clients: &ClientCertificates,
@@ -122,7 +122,7 @@ impl ServerTls {
 /// Controls verification of the names in a server's certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HostnameVerification {
-    /// One of the names must match the host being connected to.
+    /// One of the names in the certificate must match the target host.
     Checked,
     /// Host names are not checked. Use this when the CAs only issue certificates to trusted servers, for
     /// example within a cluster.
@@ -138,7 +138,7 @@ impl ClientTls {
     /// server requests one.
     ///
     /// # Errors
-    /// A file has no usable content, or the key does not match the certificate.
+    /// Fails if a file has no usable content, or the key does not match the certificate.
     pub fn new(
         authorities: &RootCertificates,
         identity: Option<&Identity>,

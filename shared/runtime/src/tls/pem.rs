@@ -1,5 +1,5 @@
-//! PEM files: certificates, keys and CAs. They are compared by content, so changes are detected regardless of
-//! timestamps.
+//! PEM files containing certificates, keys and CAs. Files are compared by content, so changes are detected
+//! regardless of timestamps.
 
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
@@ -10,7 +10,8 @@ use rustls::{Error, RootCertStore};
 
 use crate::fs;
 
-/// Locations of the system CA bundle, which browsers also trust: Debian and Arch, then Fedora.
+/// Locations of the system CA bundle, which browsers also trust. The first path is for Debian and Arch, and
+/// the second is for Fedora.
 const SYSTEM_AUTHORITIES: [&str; 2] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"];
 
@@ -20,7 +21,7 @@ pub enum PemError {
     /// The file cannot be read.
     #[error("{path}: {source}")]
     Unreadable {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
         /// The underlying I/O error.
         source: io::Error,
@@ -28,9 +29,9 @@ pub enum PemError {
     /// The file has no usable content.
     #[error("{path}: {why}")]
     Useless {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// The reason.
+        /// The reason the file is unusable.
         why: String,
     },
 }
@@ -80,10 +81,10 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// Reads both files.
+    /// Reads the certificate and private key files.
     ///
     /// # Errors
-    /// Either file cannot be read.
+    /// Fails if either file cannot be read.
     pub fn read(certificate: &Path, key: &Path) -> Result<Identity, PemError> {
         Ok(Identity { certificate: PemFile::read(certificate)?, key: PemFile::read(key)? })
     }
@@ -116,7 +117,7 @@ impl RootCertificates {
     /// Reads a file with one or more certificates.
     ///
     /// # Errors
-    /// The file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn read(path: &Path) -> Result<RootCertificates, PemError> {
         PemFile::read(path).map(RootCertificates)
     }
@@ -124,7 +125,7 @@ impl RootCertificates {
     /// Loads the system CAs.
     ///
     /// # Errors
-    /// No CA bundle is found in the standard locations.
+    /// Fails if no CA bundle is found in the standard locations.
     pub fn from_system() -> Result<RootCertificates, PemError> {
         let [first, other] = SYSTEM_AUTHORITIES.map(Path::new);
         RootCertificates::read(first).or_else(|error| RootCertificates::read(other).map_err(|_| error))

@@ -42,7 +42,7 @@ pub(crate) struct TlsSession {
 
 /// The state after processing some records.
 enum Progress {
-    /// There may be more to do.
+    /// There may be more records to process.
     Busy,
     /// The peer has finished sending.
     Ended,
@@ -78,8 +78,8 @@ impl TlsSession {
     /// accept is buffered.
     ///
     /// # Errors
-    /// The peer violated the protocol, or its certificate was rejected. The corresponding TLS alert is queued
-    /// for sending.
+    /// Fails if the peer violated the protocol, or its certificate was rejected. The corresponding TLS alert
+    /// is queued for sending.
     pub(super) fn receive(&mut self, records: &mut [u8], reader: PlaintextSink<'_>) -> io::Result<()> {
         if self.incoming.is_empty() {
             let used = self.process(records, reader, Outgoing::Nothing)?;

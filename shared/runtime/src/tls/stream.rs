@@ -20,7 +20,8 @@ const RECORD_BYTES: usize = 16 * 1024;
 const READ_BYTES: usize = 64 * 1024;
 
 thread_local! {
-    /// Ciphertext buffer, shared by all connections on a thread so that idle ones use no memory.
+    /// Ciphertext buffer, shared by all connections on a thread so that idle connections need no buffer of
+    /// their own.
     static RECORDS: RefCell<Vec<u8>> = RefCell::new(vec![0; READ_BYTES]);
 }
 
@@ -36,8 +37,8 @@ pub(crate) struct TlsStream<S> {
     is_ready: bool,
     /// True once close_notify has been sent to the peer.
     said_goodbye: bool,
-    /// The error that ended the read side, held until a read returns it. Data received earlier is returned
-    /// first.
+    /// The error that terminated the read side. It is deferred until all previously received data has been
+    /// read.
     broken: Option<io::Error>,
 }
 
@@ -162,7 +163,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Pin::new(&mut self.socket).poll_shutdown(cx)
     }
 
-    /// Flushes pending data, then reads and discards until the peer closes the connection.
+    /// Flushes pending data, then discards all input until the peer closes the connection.
     pub(crate) fn poll_drain(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_flush(cx))?;
         ready!(Pin::new(&mut self.socket).poll_shutdown(cx))?;

@@ -11,7 +11,7 @@ pub enum TrustError {
     /// The certificate is not signed by a trusted CA.
     #[error("its certificate is signed by an unknown authority")]
     Authority,
-    /// The certificate is for another host.
+    /// The certificate was issued for a different host.
     #[error("its certificate does not match the host name")]
     Name,
     /// The certificate has expired or is not yet valid.

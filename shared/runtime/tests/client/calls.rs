@@ -37,7 +37,7 @@ fn calls_are_routed_to_the_key_owner() {
 }
 
 #[test]
-fn transaction_is_single_slot_and_atomic() {
+fn transaction_is_atomic_and_limited_to_one_slot() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -197,7 +197,7 @@ fn abandoning_a_large_reply_does_not_stall_other_calls() {
 /// Tests a slot mid-migration. The old owner serves the keys it still has, and the new one serves the rest
 /// after ASKING.
 #[test]
-fn half_migrated_slot_is_served_by_both_nodes() {
+fn partially_migrated_slot_is_served_by_both_nodes() {
     let cluster = Cluster::redis(3, 0);
     let slot = shared::slot::Slot::for_key(b"notes").to_string();
     let (old, new) = (cluster.owner_of("{notes}"), (cluster.owner_of("{notes}") + 1) % 3);
@@ -294,7 +294,7 @@ fn blocking_call_does_not_delay_others() {
 /// Kills a primary permanently. Its replica is promoted, and calls and subscriptions continue on the new
 /// primary.
 #[test]
-fn calls_and_subscriptions_follow_a_failover() {
+fn calls_and_subscriptions_keep_working_after_failover() {
     let mut cluster = Cluster::redis(3, 1);
     run(async {
         let client = client(&cluster).await;

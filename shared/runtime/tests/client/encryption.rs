@@ -1,4 +1,4 @@
-//! Encrypted connections: the streams themselves, and the client with `rediss://`.
+//! Tests TLS streams and client connections to `rediss://` URLs.
 
 use std::path::Path;
 
@@ -52,7 +52,7 @@ async fn echo(stream: TcpStream) {
 }
 
 #[test]
-fn preserves_byte_order_for_any_payload_size() {
+fn payloads_of_any_size_round_trip_over_tls() {
     let folder = TestDir::new("streams");
     let certificates = Certificates::new(folder.path(), "ours");
     let issued = certificates.issue("node");

@@ -26,7 +26,7 @@ const FAULTS: (usize, usize) = (3, 12);
 const MIGRATION_MS: u64 = 120;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Returns true if every shard has a primary and a replica in sync.
+/// Returns true if every shard has a primary and an in-sync replica.
 fn is_in_sync(cluster: &Cluster) -> bool {
     let infos = cluster.nodes().iter().filter(|node| node.process().is_some()).map(|node| {
         let info = node.wire().call(&["INFO", "replication"]);
@@ -105,7 +105,7 @@ async fn edit(document_client: DocumentClient, writer: usize, editors: Arc<Edito
 }
 
 #[test]
-fn saved_edits_survive_kills_and_pauses_during_migration() {
+fn saved_edits_survive_node_crashes_and_pauses_during_migration() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);

@@ -10,10 +10,10 @@ use tokio::sync::Mutex;
 /// Forwards bytes between clients and a server, listening on its own port.
 pub(crate) struct Proxy {
     port: u16,
-    /// If a client sends this word, its connection is closed after the server executes the command but before
-    /// the reply is forwarded.
+    /// If a client sends this trigger string, its connection is closed after the server executes the command
+    /// but before the reply is forwarded.
     fatal: Arc<Mutex<Option<String>>>,
-    /// If a client sends this word, subsequent replies on its connection are throttled.
+    /// If a client sends this trigger string, subsequent replies on its connection are throttled.
     slow: Arc<Mutex<Option<String>>>,
 }
 
@@ -39,18 +39,19 @@ impl Proxy {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Closes the next connection that sends this word, before the reply arrives.
+    /// Closes the next connection that sends the given string. The connection is closed before the client
+    /// receives the reply.
     pub(crate) fn drop_reply_to(&self, word: &str) {
         *self.fatal.try_lock().unwrap() = Some(word.to_owned());
     }
 
-    /// Forwards replies byte by byte on the next connection that sends this word.
+    /// Forwards replies one byte at a time on the next connection that sends the given string.
     pub(crate) fn throttle_replies_to(&self, word: &str) {
         *self.slow.try_lock().unwrap() = Some(word.to_owned());
     }
 }
 
-/// Returns true if the bytes contain the trigger word. The trigger only fires once.
+/// Returns true if the bytes contain the trigger string. The trigger only fires once.
 async fn take_trigger(word: &Mutex<Option<String>>, bytes: &[u8]) -> bool {
     let sent = String::from_utf8_lossy(bytes);
     word.lock().await.take_if(|word| sent.contains(&format!("\r\n{word}\r\n"))).is_some()

@@ -1,4 +1,4 @@
-//! Tests the client with our own node (binary rustidocs-node).
+//! Tests the client against the rustidocs-node binary.
 
 use futures_util::StreamExt;
 use futures_util::future::join_all;
@@ -104,7 +104,7 @@ fn synced_cluster() -> Cluster {
 }
 
 #[test]
-fn edits_continue_and_are_saved_across_failover() {
+fn editing_and_saving_continue_after_failover() {
     let mut cluster = synced_cluster();
     run(async {
         let client = client(&cluster).await;

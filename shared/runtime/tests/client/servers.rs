@@ -4,7 +4,7 @@ use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Cluster, TestDir, TestNode};
 
 #[test]
-fn three_primary_redis_cluster_survives_node_crash() {
+fn redis_cluster_with_three_primaries_survives_a_node_crash() {
     let mut cluster = Cluster::redis(3, 0);
     let owner = cluster.owner_of("doc:{notes}");
     assert_eq!(owner, 1, "slot 9,643 lies in the second third");
@@ -25,7 +25,7 @@ fn redis_cluster_replicates_writes() {
 }
 
 #[test]
-fn standalone_redis_speaks_resp2_and_resp3() {
+fn standalone_redis_supports_resp2_and_resp3() {
     let folder = TestDir::new("alone");
     let node = TestNode::redis(folder.path(), &[]);
     let mut wire = node.wire().resp3();

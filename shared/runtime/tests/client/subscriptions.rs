@@ -90,7 +90,7 @@ fn subscriptions_survive_node_failure() {
 }
 
 #[test]
-fn subscription_follows_slot_migration() {
+fn subscription_survives_slot_migration() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;

@@ -17,8 +17,8 @@
 //! | `style` | the text box style, encoded like a cell style |
 //! | `layout` | single-letter flags, see [`DataLayout`] |
 //!
-//! A chart that lacks `kind`, `data` or `at` is ignored. The `suggest` module chooses the initial settings
-//! for a new chart.
+//! A chart is ignored if its `kind`, `data` or `at` property is missing. The `suggest` module chooses the
+//! initial settings for a new chart.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub(super) mod suggest;
 /// Prefix of chart keys in a sheet's shared map.
 const PREFIX: &str = "chart/";
 
-/// Maximum size in bytes of a chart property when reading. Image properties may be larger.
+/// Maximum size in bytes of a chart property read from the document. Image properties may be larger.
 const PROPERTY_BYTES_MAX: usize = 16 * 1024;
 
 /// Default chart width and height, in pixels.
@@ -86,7 +86,7 @@ pub enum Stacking {
     None,
     /// Each series starts where the previous one ends.
     Stacked,
-    /// Stacked, as percentages of the total.
+    /// Series are stacked and shown as percentages of the total.
     Percent,
 }
 
@@ -172,10 +172,10 @@ pub enum ChartKind {
 /// Layout of a chart's data range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 pub struct DataLayout {
-    /// Whether the first row holds labels instead of values. Stored as `r`.
+    /// Whether the first row contains labels instead of values. Stored as `r`.
     #[serde(default)]
     pub header_row: bool,
-    /// Whether the first column holds labels instead of values. Stored as `c`.
+    /// Whether the first column contains labels instead of values. Stored as `c`.
     #[serde(default)]
     pub header_col: bool,
     /// Whether series are in rows instead of columns. Stored as `s`.
@@ -213,7 +213,7 @@ pub struct ChartChange {
 /// A user action on a chart.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ChartAction {
-    /// Inserts a chart of these cells, or of the table around a single cell.
+    /// Inserts a chart for the selected cells. If only one cell is selected, uses the surrounding table.
     Insert(CellRange),
     /// Inserts a chart for several non-adjacent ranges. The first range may contain the point labels.
     InsertApart(Vec<CellRange>),
@@ -365,13 +365,13 @@ impl Sheet {
     }
 }
 
-/// Limits a title to one line and the maximum length.
+/// Reduces a title to a single line and truncates it to the maximum length.
 fn sanitize_title(text: &str) -> String {
     let line = text.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
     line.take(CHART_TITLE_CHARS_MAX).collect::<String>().trim().to_owned()
 }
 
-/// Limits text to what a text box can hold.
+/// Truncates text to the maximum length allowed in a text box.
 pub(super) fn sanitize_text(text: &str) -> String {
     let letters = text.chars().map(|letter| if letter.is_control() && letter != '\n' { ' ' } else { letter });
     letters.take(TEXT_BOX_CHARS_MAX).collect::<String>().trim().to_owned()

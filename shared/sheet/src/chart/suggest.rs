@@ -26,7 +26,7 @@ enum ContentKind {
     /// A date or time. In charts, these are usually labels rather than values.
     DateTime,
     Number(f64),
-    /// Formula results are assumed to be numbers.
+    /// A formula, whose result is assumed to be a number.
     Formula,
 }
 
@@ -138,7 +138,8 @@ fn table_around(sheet: &Sheet, cell: CellRange) -> CellRange {
     }
 }
 
-/// Drops the first row and column if empty, as when the table is below or beside an empty selected cell.
+/// Drops the first row and column if they are empty. This happens when the selected cell is empty and the
+/// table is below or next to it.
 fn trim_start(sheet: &Sheet, mut range: CellRange) -> CellRange {
     let is_filled = |row, col| sheet.cell_at(row, col).is_some();
     let cols = range.first_col..=range.last_col;

@@ -1,9 +1,9 @@
-//! Conflicts: entered values that a concurrent edit has replaced or deleted.
+//! Edit conflicts, which occur when a concurrent edit overwrites or deletes a value that a user entered.
 //!
-//! Every local write to a cell also adds a *write record* with the value and author, and removes that cell's
-//! records that the author had already seen. Any remaining record whose value is not visible is a conflict.
-//! Every replica derives the same list from the records, so conflicts need not be detected at the moment they
-//! occur. See `docs/decisions/conflicts.md` for the rationale and cost.
+//! Every local write to a cell also adds a *write record* with the value and author, and removes any earlier
+//! records for that cell that the author had already seen. Any remaining record whose value is not visible is
+//! a conflict. Every replica derives the same list from the records, so conflicts do not have to be detected
+//! as they occur. See `docs/decisions/conflicts.md` for the rationale and cost.
 //!
 //! # Layout
 //!
@@ -34,7 +34,7 @@ use crate::{
     Axis, Cell, Dimension, DimensionKey, EditError, Locale, Position, SheetDocument, SheetEdit, formula, key,
 };
 
-/// The maximum number of conflicts that are listed, or resolved, at a time.
+/// The maximum number of conflicts that can be listed or resolved at once.
 pub const CONFLICTS_LISTED_MAX: usize = 100;
 
 /// The maximum length of a listed value, in characters.
@@ -50,7 +50,7 @@ pub struct Conflicts {
     pub total: usize,
 }
 
-/// A value that was overwritten or deleted, or a range that was altered, by another user's concurrent edit.
+/// A conflict in which another user's concurrent edit overwrote or deleted a value, or altered a range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, TS, ToSchema)]
 pub struct Conflict {
     /// Identifies the conflict in `resolve_conflicts`.
@@ -97,7 +97,7 @@ pub enum DeletedPart {
 pub enum ConflictSide {
     /// Leaves the workbook as it is.
     Current,
-    /// Restores the lost value, and its row, column or sheet if that was deleted.
+    /// Restores the lost value. If its row, column or sheet was deleted, that is restored too.
     Lost,
 }
 
@@ -126,7 +126,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::NoConflict`] if an id is unknown or already resolved, [`EditError::TooLarge`] if there
-    /// are more than [`CONFLICTS_LISTED_MAX`], [`EditError::Broken`] if the document is broken.
+    /// are more than [`CONFLICTS_LISTED_MAX`] ids, or [`EditError::Broken`] if the document is broken.
     pub fn resolve_conflicts(&mut self, ids: &[String], keep: ConflictSide) -> Result<SheetEdit, EditError> {
         if ids.len() > CONFLICTS_LISTED_MAX {
             return Err(EditError::TooLarge);

@@ -1,4 +1,4 @@
-//! The records of cell writes that are stored in the Yjs document, and an index over them.
+//! Cell write records stored in the Yjs document, and an index for looking them up.
 //!
 //! The root `cellWrites` maps a [`BatchId`] to a Y.Array: `[sheet, author, target, value, target, value, …]`.
 //! Any replica can delete from a batch, but only the batch's author inserts into it, so concurrent records
@@ -162,7 +162,7 @@ impl Records {
         Some((RecordBatch { sheet, author, targets }, values))
     }
 
-    /// Adds records of one sheet to the document, in batches that follow `last`.
+    /// Adds a sheet's write records to the document, in new batches numbered after `last`.
     pub(super) fn add(
         &self,
         txn: &mut TransactionMut<'_>,
@@ -228,7 +228,7 @@ impl Records {
         })
     }
 
-    /// Returns the targets of a sheet's records in order, beginning with `first`.
+    /// Returns a sheet's write targets in order, starting at `first`.
     pub(super) fn targets_from(
         &self,
         sheet: &SheetId,
@@ -362,7 +362,7 @@ impl WriteTarget {
         matches!(self, WriteTarget::Cell(_))
     }
 
-    /// Returns the shared map that holds the target, and its key there.
+    /// Returns the shared map that contains the target, and the target's key in that map.
     pub(super) fn entry(
         &self,
         txn: &impl ReadTxn,

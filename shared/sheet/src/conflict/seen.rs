@@ -10,8 +10,8 @@ use super::records::BatchId;
 /// Maximum number of individually tracked replicas. Keeps the token short.
 const REPLICAS_MAX: usize = 16;
 
-/// The latest write of each recently active replica. As JSON, it is an opaque string that is valid on every
-/// replica of the document.
+/// Identifies the latest write from each recently active replica. It is serialized to JSON as an opaque
+/// string that is valid on every replica of the document.
 ///
 /// A user's view can lag behind the replica that runs the command: the web client may have been offline, or
 /// an open cell editor may have hidden a new value.
@@ -35,7 +35,7 @@ impl SeenToken {
     }
 }
 
-/// Malformed entries are treated as unseen writes, which at worst reports extra conflicts.
+/// Malformed entries are treated as unseen writes. At worst, this causes extra conflicts to be reported.
 impl From<String> for SeenToken {
     fn from(token: String) -> SeenToken {
         SeenToken(token.split(' ').take(REPLICAS_MAX).filter_map(BatchId::parse).collect())
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn token_covers_only_earlier_writes() {
+    fn seen_token_includes_only_earlier_writes() {
         for replicas in [3, 40] {
             let seen = SeenToken::from(String::from(SeenToken::from_latest(
                 &(1..=replicas).map(|it| (it, it)).collect(),

@@ -82,7 +82,7 @@ impl TornRanges {
 }
 
 impl SheetDocument {
-    /// Adds a finished move to the log, or updates it.
+    /// Adds a completed move to the log, or updates its existing entry.
     pub(crate) fn log_move(
         &mut self,
         edit: &mut SheetEdit,
@@ -316,7 +316,8 @@ impl Workbook {
         }
     }
 
-    /// Returns the endpoints and length of every range with exactly one end in these rows or columns.
+    /// Returns the endpoints and length of every range that has exactly one endpoint in these rows or
+    /// columns.
     pub(crate) fn ranges_ending_in(
         &self,
         sheet: &str,
@@ -380,8 +381,8 @@ impl StoredRange<'_> {
     }
 }
 
-/// Records a use of a range that has a move conflict. Every replica reports the same use: the first formula,
-/// if there is one.
+/// Records a reference to a range that has a move conflict. All replicas report the same reference,
+/// preferring the first formula that uses the range.
 fn add(tears: &mut BTreeMap<String, Option<TornRange>>, id: String, tear: Option<TornRange>) {
     let rank =
         |it: &TornRange| (it.formula.is_none(), it.formula.clone(), AXES.map(|axis| it.current.span(axis)));

@@ -34,7 +34,7 @@ pub(crate) enum WriteKind {
     Entry,
     /// A value restored by undo.
     Undo,
-    /// A new value that must not be silently dropped, even though its cell is deleted.
+    /// A new value written to a deleted cell. The value must not be silently dropped.
     IntoDeleted,
     /// A formula rewritten to an equivalent form.
     Rewrite,
@@ -46,7 +46,8 @@ pub(crate) struct SheetWrites {
     pub(crate) sheet: SheetId,
     /// The targets that were written, in ascending order.
     pub(crate) targets: Vec<WriteTarget>,
-    /// True after a sort, which can move cells next to the sorted range into deleted rows.
+    /// True if the transaction sorted a range. Sorting can cause cells adjacent to the range to end up in
+    /// deleted rows.
     pub(crate) is_sorted: bool,
 }
 
@@ -62,7 +63,7 @@ pub(crate) struct ConflictTracker {
     pub(crate) kind: WriteKind,
     /// The last value that this replica replaced in each target, with its author.
     replaced: BTreeMap<(SheetId, WriteTarget), (Any, String)>,
-    /// Maps each timestamp to the user who wrote this replica's subsequent batches.
+    /// The author history of this replica. Maps a timestamp to the user who wrote the batches after it.
     turns: BTreeMap<u64, (AuthorId, String)>,
 }
 
@@ -406,8 +407,8 @@ impl SheetDocument {
         cells
     }
 
-    /// Returns the keys of a row's cells that are stored under other rows because they are beside a sorted
-    /// range.
+    /// Returns the keys of the cells in a row that are stored under other rows because they are adjacent to a
+    /// sorted range.
     fn displaced_cells(&self, sheet: &str, row: &WriteTarget) -> Vec<String> {
         let (Some(rows), WriteTarget::Row(row)) = (self.workbook.sheet(sheet).map(Sheet::rows), row) else {
             return Vec::new();

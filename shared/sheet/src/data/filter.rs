@@ -1,4 +1,4 @@
-//! Filters, which hide rows that fail their column conditions.
+//! Filters, which hide rows that do not match the conditions set on each column.
 //!
 //! Each sheet has one shared filter, stored in attributes:
 //!
@@ -29,9 +29,9 @@ use crate::workbook::{Sheet, SheetId, Workbook};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Condition {
-    /// The value is one of these.
+    /// The value matches one of the listed values.
     Values(BTreeSet<String>),
-    /// The value is none of these.
+    /// The value does not match any of the listed values.
     Except(BTreeSet<String>),
     /// The displayed text contains this string, ignoring case.
     Contains(String),
@@ -39,7 +39,7 @@ pub enum Condition {
     Greater(f64),
     /// The number or date is less than the given value.
     Less(f64),
-    /// A number between the two bounds.
+    /// The value is a number between the two bounds.
     Between(f64, f64),
     /// The cell is empty.
     Empty,
@@ -47,7 +47,7 @@ pub enum Condition {
     Filled,
 }
 
-/// A filter: its header row, the columns of its table, and their conditions.
+/// A filter, consisting of a header row, a column range and per-column conditions.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Filter {
     /// The header row, directly above the filtered rows.
@@ -97,7 +97,8 @@ impl Sheet {
         }
     }
 
-    /// Returns the shared filter. If two users created one concurrently, the topmost wins.
+    /// Returns the shared filter. If two users created filters concurrently, the topmost filter takes
+    /// precedence.
     pub fn shared_filter(&self) -> Option<Filter> {
         let place = |(row, _): &(DimensionKey, &str)| self.rows().position(*row).unwrap_or(usize::MAX);
         let (header, cols) = self.rows().filters().min_by_key(place)?;

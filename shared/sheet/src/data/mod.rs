@@ -1,4 +1,4 @@
-//! Tools for the data in a sheet.
+//! Tools for working with sheet data.
 //!
 //! - [`table`]: ranges with named columns. `totals`: total rows. [`filter`]: row filters.
 //! - [`names`]: named ranges. [`notes`]: cell notes. [`validation`]: drop-down lists.

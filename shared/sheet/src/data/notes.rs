@@ -17,7 +17,7 @@ use crate::workbook::{Sheet, Workbook};
 pub type Note = BTreeMap<String, Arc<str>>;
 
 impl Sheet {
-    /// Returns the note of a cell.
+    /// Returns a cell's note.
     pub fn note(&self, cell: CellKey) -> Option<&Note> {
         self.notes.get(&cell)
     }

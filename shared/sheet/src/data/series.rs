@@ -1,4 +1,4 @@
-//! Autofill series: 1, 2 continues with 3, Monday with Tuesday, and Item 1 with Item 2.
+//! Autofill series. For example, 1, 2 is followed by 3, Monday by Tuesday, and Item 1 by Item 2.
 
 use chrono::{Datelike, Months, NaiveDate};
 
@@ -20,7 +20,7 @@ pub(crate) enum FillSeries {
     Numbers { first: f64, step: f64, places: usize },
     /// Evenly spaced dates and times, in milliseconds.
     Moments { first: i64, step: i64 },
-    /// The same day in different months.
+    /// Dates that fall on the same day of the month.
     Months { year: i32, month: u32, day: u32, step: i64, time: i64 },
     /// Names of months or days.
     Names { names: &'static [&'static str], first: i64, step: i64, case: Case },
@@ -28,7 +28,7 @@ pub(crate) enum FillSeries {
     Counted { text: String, first: i64, step: i64, digits: usize },
 }
 
-/// The letter case a name was typed in.
+/// The capitalization of a month or day name as it was typed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Case {
     Upper,
@@ -37,8 +37,8 @@ pub(crate) enum Case {
 }
 
 impl FillSeries {
-    /// Detects the pattern. `None` if the cells should just repeat. A single number also repeats, since it is
-    /// usually a price or an amount.
+    /// Detects the fill pattern. Returns `None` if the cells should simply be repeated. A single number is
+    /// also repeated, since it is usually a price or an amount.
     pub(crate) fn detect(given: &[SourceCell<'_>], locale: &Locale) -> Option<FillSeries> {
         let numbers = given.iter().map(|(typed, format)| match typed {
             CellInput::Number(number, _) => Some((*number, format.map(NumberFormat::parse))),
@@ -70,7 +70,8 @@ impl FillSeries {
         detect_names(&texts, locale).or_else(|| detect_numeric_suffix(&texts))
     }
 
-    /// Returns the content `n` cells after the first, or `None` if there is no such date.
+    /// Returns the value at offset `n` from the start of the series, or `None` if it would be an invalid
+    /// date.
     pub(crate) fn at(&self, n: i64) -> Option<CellInput> {
         Some(match self {
             FillSeries::Numbers { .. } => CellInput::Number(self.number(n)?, None),

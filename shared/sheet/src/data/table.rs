@@ -1,8 +1,8 @@
-//! Tables: named ranges whose first row holds the column names. Formulas refer to them as in
-//! `SUM(Costs[Price])`; see [`structured`](crate::formula::structured).
+//! Tables, which are named ranges whose first row contains the column names. Formulas can refer to them with
+//! structured references such as `SUM(Costs[Price])`; see [`structured`](crate::formula::structured).
 //!
-//! A table is stored as a defined name, `=TABLE(cells,totals,"style","colour")`, so it tracks inserted,
-//! sorted and moved rows like any name, and users edit it in the name list.
+//! A table is stored as a defined name of the form `=TABLE(cells,totals,"style","colour")`. Like any other
+//! name, it adjusts when rows are inserted, sorted or moved, and users can edit it in the name list.
 
 use std::collections::HashSet;
 
@@ -43,7 +43,7 @@ impl SheetTable {
         })
     }
 
-    /// Returns a column's position in the sheet, ignoring case.
+    /// Looks up a column by name, ignoring case, and returns its position in the sheet.
     pub fn column(&self, name: &str) -> Option<usize> {
         let is_same = |own: &String| {
             own.chars().flat_map(char::to_lowercase).eq(name.chars().flat_map(char::to_lowercase))
@@ -169,7 +169,7 @@ impl Sheet {
         self.rows.unused_tag(corners.replace([':', ','], "."))
     }
 
-    /// Returns the tag for a new range of several rows, if it covers a whole table column.
+    /// Returns the table tag for a new multi-row range if the range covers an entire table column.
     pub(crate) fn growth_tag(&self, range: CellRange) -> Option<String> {
         let table = self.tables.iter().find(|table| range.rows() > 1 && table.is_covered_by(range))?;
         Some(self.table_tag(table))
@@ -200,7 +200,7 @@ impl Workbook {
         })
     }
 
-    /// Returns the sheet's range whose name has this prefix, such as `Print_Area`.
+    /// Returns the named range on this sheet whose name starts with the given prefix, such as `Print_Area`.
     pub fn range_by_name_prefix(&self, sheet: &Sheet, beginning: &str) -> Option<CellRange> {
         let mut names = self.names().filter(|(name, _)| name.starts_with(beginning));
         names.find_map(|(_, shown)| match &scan(shown.trim_start_matches('=')).ok()?[..] {

@@ -1,5 +1,5 @@
-//! Total rows: formulas below a list that summarize it. They are not data, so sorting, charts and tables
-//! exclude them.
+//! Total rows, which contain formulas that summarize the list above them. They are not treated as data, so
+//! sorting, charts and tables exclude them.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,7 +11,8 @@ use crate::{Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 /// Maximum number of trailing rows treated as totals, such as subtotal, tax and grand total.
 const TOTAL_ROWS_MAX: usize = 8;
 
-/// Maximum gap, in rows, across which a total extends to include new values.
+/// Maximum gap, in rows, between the end of a total's range and a new value. Beyond this, the range is not
+/// extended automatically.
 const GAP_ROWS_MAX: usize = 100;
 
 impl Workbook {
@@ -34,7 +35,7 @@ impl Workbook {
         CellRange { last_row: last_row.max(list.first_row), ..list }
     }
 
-    /// Returns the section around a row that contains no totals or subtotals.
+    /// Returns the block of rows surrounding the given row, stopping at any total or subtotal.
     pub fn section(&self, sheet: &Sheet, list: CellRange, row: usize) -> CellRange {
         // The list may be very sparse.
         let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
@@ -49,8 +50,8 @@ impl Workbook {
         CellRange { first_row: above.map_or(list.first_row, |total| total + 1), last_row, ..list }
     }
 
-    /// Returns true if a formula reads several list rows above it and nothing in its own row. A filled-down
-    /// formula, such as a running sum, is not a total.
+    /// Returns true if a formula references several list rows above it and no cells in its own row. A formula
+    /// that was filled down, such as a running sum, does not count as a total.
     pub(crate) fn is_total(&self, sheet: &Sheet, at: Position, list: CellRange) -> bool {
         let Some(formula) = self.formula_at(sheet, at).filter(|it| !it.contains("[@")) else { return false };
         let mut tables = sheet.tables.iter().filter(|table| table.range.overlaps(&list));
@@ -66,9 +67,9 @@ impl Workbook {
             && !self.is_filled_down(sheet, Position { row: at.row + 1, ..at })
     }
 
-    /// Returns the totals below a new value whose ranges should be extended to include it. All cells between
-    /// the end of the range and the value must be empty or in `new`, since existing values there were
-    /// excluded deliberately.
+    /// Finds the totals below a new value and returns the ones that should be extended to include it. All
+    /// cells between the end of the total's range and the value must be empty or in `new`, since any existing
+    /// values there were excluded deliberately.
     pub(crate) fn totals_to_extend(
         &self,
         sheet: &Sheet,
@@ -104,7 +105,7 @@ impl Workbook {
         matches!(sheet.cell(key)?, Cell::Formula(_)).then(|| self.input_text(sheet, key))
     }
 
-    /// Returns true if a cell holds a copy of the formula above it.
+    /// Returns true if a cell contains a copy of the formula above it.
     pub(crate) fn is_filled_down(&self, sheet: &Sheet, at: Position) -> bool {
         let above = at.row.checked_sub(1).and_then(|row| self.formula_at(sheet, Position { row, ..at }));
         let copy = above.and_then(|above| formula::shift(&above, 1, 0).ok());

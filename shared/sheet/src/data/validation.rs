@@ -16,7 +16,7 @@ pub struct DataValidation {
     /// Stored reference to the validated cells.
     #[serde(rename = "c")]
     pub cells: String,
-    /// The list.
+    /// The source of the list's items.
     #[serde(rename = "s")]
     pub source: ValidationSource,
     /// Whether values that are not in the list are rejected. If false, they only trigger a warning.
@@ -33,7 +33,7 @@ pub enum ValidationSource {
     /// Literal items. If empty, any input is accepted.
     #[serde(rename = "w")]
     Words(Vec<String>),
-    /// The values of the cells this stored formula references.
+    /// Items taken from the cells referenced by this stored formula.
     #[serde(rename = "f")]
     Cells(String),
 }

@@ -1,4 +1,4 @@
-//! Changes made by a transaction, for the grid to redraw and the engine to recalculate.
+//! The changes made by a transaction, which determine what the grid redraws and the engine recalculates.
 
 use rustidocs_document::guard::EnginePanic;
 use shared::limits::PIECE_BYTES;
@@ -20,7 +20,7 @@ pub enum WorkbookChange {
     Dimension(SheetId),
     /// These cells have new content.
     Cells(SheetId, Vec<CellKey>),
-    /// These cells have a new style. `None` means any cell of the sheet.
+    /// The style of these cells changed. `None` means that any cell in the sheet may be affected.
     Styles(SheetId, Option<Vec<CellKey>>),
     /// Cells of a sheet were merged or unmerged.
     Merges(SheetId),
@@ -46,7 +46,7 @@ impl WorkbookChange {
 pub struct SheetEdit {
     /// Updates to publish, in order. Empty if nothing changed.
     pub updates: Vec<Vec<u8>>,
-    /// Changes for the grid and the engine.
+    /// The changes that the grid and the calculation engine need to process.
     pub changes: Vec<WorkbookChange>,
     /// True if undo or redo skipped something that other users have since edited.
     pub is_partial: bool,
@@ -63,8 +63,8 @@ impl SheetEdit {
         self.is_partial |= later.is_partial;
     }
 
-    /// Merges the updates from index `first` onward, unless they are large, so that peers apply them
-    /// together.
+    /// Merges the updates from index `first` onward so that peers apply them together. Large updates are not
+    /// merged.
     ///
     /// # Errors
     ///

@@ -1,8 +1,8 @@
 //! The initial sheet: a fixed update from client 0, applied by every client that opens a spreadsheet.
 //!
-//! If clients created the initial sheet themselves, two could concurrently create a shared type under the
-//! same key. One would win, and everything typed into the other would be lost. The sheet and its initial row
-//! and column ids therefore have a fixed author. Applying the update is idempotent.
+//! If each client created the initial sheet itself, two clients could concurrently create a shared type under
+//! the same key. Only one sheet would survive, and everything typed into the other would be lost. The sheet
+//! and its initial row and column ids therefore have a fixed author. Applying the update is idempotent.
 
 use rustidocs_document::guard;
 use shared::protocol::state_vector::ClientId;
@@ -53,14 +53,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn genesis_encoding_is_stable() {
+    fn initial_update_encoding_is_stable() {
         let bytes = genesis();
         // These bytes must not change: peers with different bytes under the same ids would never converge.
         assert_eq!((bytes.len(), shared::slot::crc16(&bytes)), (742, 64177));
     }
 
     #[test]
-    fn reapplying_genesis_is_a_no_op() {
+    fn reapplying_the_initial_update_is_a_no_op() {
         let mut document = Document::new(DocumentKind::Sheet, 7);
         assert_eq!(document.apply(&genesis()), Ok(ApplyOutcome::New));
         assert_eq!(document.apply(&genesis()), Ok(ApplyOutcome::Known));

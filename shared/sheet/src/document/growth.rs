@@ -16,7 +16,8 @@ use crate::grid::dimension::{Axis, DimensionKey};
 /// Maximum number of rows or columns per update.
 const LINES_MAX: u32 = 1 << 17;
 
-/// Yjs `ContentAny`, without and with a left neighbor.
+/// Tags for a Yjs `ContentAny` item: one for an item with no left neighbor, and one for an item that has a
+/// left neighbor.
 const VALUES: u8 = 8;
 const VALUES_BEHIND: u8 = VALUES | 0x80;
 /// Type byte for a string value.
@@ -74,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn growth_encoding_is_stable() {
+    fn grid_growth_update_encoding_is_stable() {
         // These bytes must not change: peers with different bytes under the same ids would never converge.
         let rows = Id { client: 0, clock: 3 };
         assert_eq!(

@@ -1,4 +1,5 @@
-//! The spreadsheet document used by the desktop app and the service. Its workbook tracks every change.
+//! The spreadsheet document used by the desktop app and the service. Its workbook is updated after every
+//! change.
 
 pub mod changes;
 pub mod genesis;
@@ -57,7 +58,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. It is
+    /// [`UpdateValidationError`] if the snapshot is malformed or exceeds a limit. The variant is
     /// [`UpdateValidationError::Engine`] if the snapshot is incomplete or the merge engine fails.
     pub fn load(client: ClientId, snapshot: &[u8]) -> Result<SheetDocument, UpdateValidationError> {
         SheetDocument::from_document(Document::load(DocumentKind::Sheet, client, snapshot)?)
@@ -68,8 +69,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`UpdateValidationError`] if the first sheet cannot be added. It is [`UpdateValidationError::Engine`]
-    /// if the document is broken or a transaction on it is still open.
+    /// [`UpdateValidationError`] if the first sheet cannot be added. The variant is
+    /// [`UpdateValidationError::Engine`] if the document is broken or still has an open transaction.
     pub fn from_document(mut document: Document) -> Result<SheetDocument, UpdateValidationError> {
         document.apply(&genesis())?;
         let broken = |EnginePanic| UpdateValidationError::Engine;
@@ -164,7 +165,7 @@ impl SheetDocument {
         undo_stacks.has_step(undo_stacks.author, Direction::Redo)
     }
 
-    /// Mutates the document and appends the results to `edit`, which may already hold earlier changes.
+    /// Mutates the document and appends the results to `edit`, which may already contain earlier changes.
     pub(super) fn change(
         &mut self,
         edit: &mut SheetEdit,

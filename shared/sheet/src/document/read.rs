@@ -290,7 +290,8 @@ pub(crate) fn read_styles<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) 
     }
 }
 
-/// Reads the given styles. Returns their cells, or `None` if any applies to an entire row or column.
+/// Reads the given styles. Returns the affected cells, or `None` if any of the styles applies to an entire
+/// row or column.
 pub(crate) fn read_styles_by_key<T: ReadTxn>(
     txn: &T,
     map: &MapRef,
@@ -367,7 +368,7 @@ fn parse_corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
     Some((corner(one)?, corner(other)?))
 }
 
-/// Reads all merges of a sheet.
+/// Reads all merged ranges in a sheet.
 pub(crate) fn read_merges<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
     sheet.merges.clear();
     let Some(merges) = child_map(txn, map, key::MERGES) else { return };

@@ -32,7 +32,7 @@ pub(crate) type MapPath = Vec<Arc<str>>;
 /// An entry's version, local to this replica.
 type Version = u32;
 
-/// The undo stacks of all authors, one of whom is active.
+/// The undo stacks for all authors. One author is active at a time.
 #[derive(Default)]
 pub(crate) struct UndoStacks {
     pub(crate) author: AuthorId,
@@ -72,7 +72,7 @@ pub(crate) struct UndoEntry {
 /// The inverse of a write to one map entry.
 pub(crate) struct UndoWrite {
     pub(crate) key: Arc<str>,
-    /// `None` removes the entry.
+    /// The value to write, or `None` to remove the entry.
     pub(crate) value: Option<Any>,
     /// The entry's expected version.
     from: Version,

@@ -1,7 +1,7 @@
 //! Changes the [anchors](crate::grid::anchor) of references, and extends ranges with growth marks.
 //!
-//! Re-anchoring never changes a formula's displayed text, and concurrent editors write the same text. Tags
-//! are not undone, because other users' marks may depend on them.
+//! Re-anchoring never changes a formula's displayed text, and replicas that re-anchor concurrently produce
+//! identical text. Undo does not remove tags, because other users' growth marks may depend on them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,7 +38,7 @@ impl SheetDocument {
         self.undo_stacks.lock().split_step(is_total);
     }
 
-    /// Passes every stored formula to `rewrite`, and collects those that it changes.
+    /// Calls `rewrite` on every stored formula and collects the formulas that changed.
     pub(super) fn reanchor_formulas(
         &self,
         mut rewrite: impl FnMut(&str, HostCell<'_>) -> Option<String>,
@@ -227,7 +227,7 @@ impl SheetDocument {
         Ok(marks)
     }
 
-    /// Removes the marks on moved slots, which would otherwise drag range endpoints along.
+    /// Removes the growth marks from moved slots. Otherwise, range endpoints would move with the slots.
     pub(super) fn remove_marks(
         &mut self,
         edit: &mut SheetEdit,

@@ -20,7 +20,8 @@ pub(super) struct AttachedRanges {
     rules: Vec<(Arc<str>, CellRange)>,
     /// Each chart's data range and position.
     charts: Vec<(String, Option<CellRange>, Position)>,
-    /// Charts on any sheet that have explicit series, with their ranges on this sheet.
+    /// All charts in the workbook that have explicit series, each with the ranges it references on this
+    /// sheet.
     series: Vec<(SheetId, String, Vec<Option<CellRange>>)>,
     /// Each drop-down list's validated range and source range.
     lists: Vec<(String, Option<CellRange>, Option<CellRange>)>,
@@ -69,8 +70,8 @@ impl SheetDocument {
         }
     }
 
-    /// Updates a sheet's attached ranges after a reordering. `map` receives each old range, and returns
-    /// `None` if it should just follow its rows and columns.
+    /// Updates a sheet's attached ranges after a reordering. `map` is called with each old range and returns
+    /// `None` if the range should simply move with its rows and columns.
     pub(super) fn remap_attached(
         &mut self,
         edit: &mut SheetEdit,
@@ -246,7 +247,7 @@ mod tests {
         document.workbook().input_text(sheet, sheet.key_at(at(name).row, at(name).col).unwrap())
     }
 
-    /// A table of four rows below a header.
+    /// Creates a table with a header row and four data rows.
     fn table() -> SheetDocument {
         let mut document = SheetDocument::new(7).unwrap();
         let cells = ["Name", "Dan", "Ben", "Cem", "Ana"].iter().enumerate();
@@ -257,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn undoing_a_move_removes_the_row_from_the_range() {
+    fn undoing_a_row_move_restores_the_formula_range() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("C1"), "=COUNTA(A1:A4)").unwrap();
         document.move_dimension(FIRST_SHEET, Axis::Row, 4, 1, 1).unwrap();
@@ -300,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn undoing_sort_keeps_remote_insert_in_sum() {
+    fn sum_still_includes_remotely_inserted_row_after_undoing_a_sort() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
         document.set_author(AuthorId(1));
@@ -316,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn sum_is_unchanged_by_undo_and_redo_of_sort() {
+    fn undoing_and_redoing_a_sort_does_not_change_a_sum() {
         for (formula, sorted) in [("=SUM(A1:B4)", "=SUM(A1:B5)"), ("=SUM($B$2:B4)", "=SUM($B$2:B5)")] {
             let mut document = table();
             document.type_into(FIRST_SHEET, at("C4"), formula).unwrap();
@@ -330,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn undoing_sort_preserves_remote_sum() {
+    fn undoing_a_sort_preserves_a_sum_added_by_another_user() {
         let mut document = table();
         let (ana, ben) = (AuthorId(1), AuthorId(2));
         document.set_author(ana);

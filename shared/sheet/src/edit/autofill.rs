@@ -1,4 +1,5 @@
-//! Autofill: continues numbers, dates and names, adjusts formulas, and repeats everything else.
+//! Autofill, which extends series of numbers, dates and names, adjusts formulas, and repeats all other
+//! content.
 
 use shared::limits::SHEET_CELLS_MAX;
 
@@ -10,13 +11,14 @@ use crate::style::Style;
 use crate::{Sheet, SheetDocument, SheetEdit, formula};
 
 impl SheetDocument {
-    /// Autofills from `from` into the rest of `into`, which extends it in one direction. With `copies`, cells
-    /// are just repeated. Filtered-out rows are neither read nor filled.
+    /// Autofills the rest of `into` based on the cells in `from`. The `into` range extends `from` in one
+    /// direction. If `copies` is true, the cells are simply repeated. Filtered-out rows are neither read nor
+    /// filled.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if there are too many cells or too much text, [`EditError::Beyond`] if `into`
-    /// reaches outside the sheet, [`EditError::Formula`] if a copied formula is invalid. Also fails if the
+    /// extends beyond the sheet, or [`EditError::Formula`] if a copied formula is invalid. Also fails if the
     /// sheet does not exist or the document is broken.
     pub fn autofill(
         &mut self,
@@ -90,8 +92,8 @@ impl SheetDocument {
 }
 
 impl Sheet {
-    /// Returns the last row filled by double-clicking the fill handle: the end of the data in the adjacent
-    /// column, preferring the left one.
+    /// Returns the last row to fill when the user double-clicks the fill handle. This is where the data in
+    /// the adjacent column ends. The column to the left takes priority.
     pub fn fill_end(&self, range: CellRange) -> Option<usize> {
         let is_filled = |row: usize, col: usize| self.cell_at(row, col).is_some();
         let beside = [range.first_col.checked_sub(1), Some(range.last_col + 1)];

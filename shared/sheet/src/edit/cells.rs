@@ -19,14 +19,14 @@ use crate::style::Style;
 use crate::{CellKey, Sheet, SheetDocument, SheetEdit, WorkbookChange, formula, key};
 
 impl SheetDocument {
-    /// Enters user input into a cell. The first formula in an empty table column fills that column. A number
-    /// between a list and its total is added to that total.
+    /// Enters user input into a cell. A formula entered in an empty table column is copied to the entire
+    /// column. A number entered between a list and its total is included in the total.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if the text is too long, [`EditError::Formula`] if it is an invalid formula,
-    /// [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not exist or the
-    /// document is broken.
+    /// or [`EditError::Beyond`] if the cell is outside the sheet. Also fails if the sheet does not exist or
+    /// the document is broken.
     pub fn type_into(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
         let was_empty = self.sheet(sheet)?.cell_at(at.row, at.col).is_none();
         let mut edit = self.begin();
@@ -154,7 +154,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
+    /// broken.
     pub fn clear(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         let here = self.sheet(sheet)?;
@@ -212,7 +213,7 @@ impl SheetDocument {
         self.enter_with(edit, sheet, typed, Vec::new())
     }
 
-    /// Like [`Self::enter`]. The cells of `exact` keep their formats.
+    /// Like [`Self::enter`], but the cells in `exact` keep their existing formats.
     fn enter_with(
         &mut self,
         edit: &mut SheetEdit,
@@ -291,7 +292,8 @@ impl SheetDocument {
         self.unmerge_covering(edit, sheet, &filled)
     }
 
-    /// Writes typed, pasted or filled content, and extends totals below new values to include them.
+    /// Writes typed, pasted or autofilled content. Any totals below the new values are extended to include
+    /// them.
     pub(super) fn write_entries(
         &mut self,
         edit: &mut SheetEdit,
@@ -305,7 +307,8 @@ impl SheetDocument {
         self.extend_totals(edit, sheet, &new, &replaced)
     }
 
-    /// Extends the totals below `new` cells to include them, except totals that the same edit has `replaced`.
+    /// Extends the totals below the `new` cells to include those cells. Skips totals in `replaced`, which the
+    /// same edit overwrote.
     pub(super) fn extend_totals(
         &mut self,
         edit: &mut SheetEdit,
@@ -391,8 +394,8 @@ fn with_number_format(sheet: &Sheet, key: CellKey, format: Option<String>) -> Op
     Some((shared_key(sheet, key), Style { number_format: format, ..style }))
 }
 
-/// Returns true if a formula inherits its inputs' format: the cell has no format, or only one left by a
-/// previously typed date.
+/// Returns true if a formula inherits the format of its inputs. This is the case if the cell has no format,
+/// or if its format is left over from a previously typed date.
 fn inherits_format(format: Option<&str>, before: Option<&Cell>) -> bool {
     let was_date_time = |code| {
         NumberFormat::parse(code).number_kind() == NumberKind::DateTime
@@ -425,7 +428,7 @@ pub(super) fn as_percentage(format: Option<&str>, typed: CellInput) -> CellInput
 }
 
 /// Returns a cell's value and number format after a number is typed into it. The cell keeps its format unless
-/// that would misrepresent the number: a price is not a date, and 10.5% is not 11%.
+/// that would misrepresent the number, for example by showing a price as a date or 10.5% as 11%.
 fn reconcile_format(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Option<String>) {
     let Some(code) = old else { return (number, written) };
     let (format, kept) = (NumberFormat::parse(code), Some(code.to_owned()));

@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn suggested_chart_fits_common_tables() {
+    fn suggests_a_suitable_chart_for_common_tables() {
         let (names, sides) = ((true, true, false), (true, true, true));
         for (rows, selected, (kind, layout)) in [
             (&["Item|Price", "Tea|3", "Milk|2"][..], "B2", (ChartKind::Column, names)),

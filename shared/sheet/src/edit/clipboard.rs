@@ -55,7 +55,7 @@ impl Clipboard {
         self.cut.as_ref()?.range(sheet)
     }
 
-    /// Returns the cells covered by pasting the clipboard contents once into a range.
+    /// Returns the cells that a single copy of the clipboard contents would cover when pasted into a range.
     pub fn paste_range(&self, into: CellRange) -> CellRange {
         let (last_row, last_col) =
             (into.first_row + self.rows.len().max(1) - 1, into.first_col + self.cols - 1);
@@ -109,8 +109,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::TooLarge`] if the range has too many
-    /// cells.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::TooLarge`] if the range has too
+    /// many cells.
     pub fn copy(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
         let range = trim_to_content(here, range);
@@ -154,27 +154,28 @@ impl SheetDocument {
         (typed, here.style(key).cloned())
     }
 
-    /// Cuts a range. Its cells move on the first paste.
+    /// Cuts a range. The cells are moved when they are first pasted.
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::TooLarge`] if the range has too many
-    /// cells.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::TooLarge`] if the range has too
+    /// many cells.
     pub fn cut(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
         let cut = Some(CutRange::new(here, range));
         Ok(Clipboard { cut, ..self.copy(sheet, range)? })
     }
 
-    /// Pastes into a range, starting at its first cell. The content is tiled if it fills the range exactly.
-    /// References without `$` are adjusted. Cut cells are moved, and references to them follow.
+    /// Pastes into a range, starting at its first cell. The content is repeated if the range is an exact
+    /// multiple of its size. References without `$` are adjusted. Cut cells are moved, and references to them
+    /// are updated.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
-    /// a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have moved or changed.
-    /// [`EditError::Filtered`] if a filter hides rows of a cut or of its target. Also fails if the sheet does
-    /// not exist or the document is broken.
+    /// a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have moved or changed, or
+    /// [`EditError::Filtered`] if a filter hides rows in the cut range or its destination. Also fails if the
+    /// sheet does not exist or the document is broken.
     pub fn paste(
         &mut self,
         sheet: &str,
@@ -227,8 +228,8 @@ impl SheetDocument {
     }
 
     /// Returns the current text and position of the copied formulas, since rows or columns may have moved
-    /// after the copy. Fails rather than guessing if the cells have also changed, because sorting rewrites
-    /// formulas.
+    /// after the copy. Fails if the cell contents have also changed, because sorting rewrites formulas and
+    /// the result would be unreliable.
     fn copied_formulas(&self, copied: &Clipboard) -> Result<BTreeMap<usize, (String, Position)>, EditError> {
         let mut formulas = BTreeMap::new();
         for (n, FormulaSource { cell, formula }) in &copied.sources {
@@ -256,8 +257,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
-    /// a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, or [`EditError::Formula`]
+    /// if a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
     pub fn paste_text(&mut self, sheet: &str, into: CellRange, text: &str) -> Result<SheetEdit, EditError> {
         let table = PastedTable::from_text(text, self.workbook.input_context())?;
         self.paste_table(sheet, into, &table)
@@ -268,8 +269,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
-    /// a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, or [`EditError::Formula`]
+    /// if a cell has an invalid formula. Also fails if the sheet does not exist or the document is broken.
     pub fn paste_html(
         &mut self,
         sheet: &str,

@@ -25,7 +25,8 @@ use crate::{CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit, S
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct CutRange {
     pub(super) sheet: SheetId,
-    /// Row ids. For entire columns, only non-empty rows are listed; likewise `cols` for entire rows.
+    /// Row ids. If entire columns were cut, only non-empty rows are listed. The same applies to `cols` if
+    /// entire rows were cut.
     rows: Vec<Arc<str>>,
     cols: Vec<Arc<str>>,
     /// Whether the cut spans all rows (entire columns) and all columns (entire rows).
@@ -110,8 +111,8 @@ fn ids(lines: &Dimension, first: usize, last: usize) -> Vec<Arc<str>> {
 }
 
 impl SheetDocument {
-    /// Moves cut cells to start at `to`, in one undo step. The destination cells are replaced, and references
-    /// to them now point to the moved cells.
+    /// Moves the cut cells to the range starting at `to`, as a single undo step. The destination cells are
+    /// overwritten, and references to them then point to the moved cells.
     pub(super) fn move_cells(
         &mut self,
         sheet: &str,
@@ -265,8 +266,8 @@ impl SheetDocument {
 }
 
 impl MoveMapping<'_> {
-    /// Returns a stored formula with its new references, or `None` if nothing changes. `home` is its
-    /// sheet, or `None` for a name. `is_moved` is true if the formula itself moves.
+    /// Returns a stored formula with updated references, or `None` if nothing changes. `home` is the
+    /// formula's sheet, or `None` for a defined name. `is_moved` is true if the formula itself moves.
     fn formula(&self, stored: &str, home: Option<&str>, is_moved: bool) -> Option<String> {
         let new_home = if is_moved { Some(&**self.to.id()) } else { home };
         let mut changed = false;
@@ -306,7 +307,7 @@ impl MoveMapping<'_> {
         changed.then_some(out)
     }
 
-    /// Returns the new address if all cells of a reference move.
+    /// Returns a reference's new address if all the cells it refers to are being moved.
     fn target(&self, reference: &StoredReference<'_>) -> Option<Reference> {
         let part = |axis, part: Option<AddressPart>| {
             let (ids, whole) =

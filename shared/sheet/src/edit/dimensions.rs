@@ -24,7 +24,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if `at` is outside the sheet or content would be pushed out of it,
+    /// [`EditError::Beyond`] if `at` is outside the sheet or content would be pushed out of it, or
     /// [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does not exist or the document
     /// is broken.
     pub fn insert_dimension(
@@ -134,7 +134,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
+    /// broken.
     pub fn undelete_dimension(
         &mut self,
         sheet: &str,
@@ -264,8 +265,8 @@ impl SheetDocument {
         names.chain(cells.map(|(formula, of)| end(formula, of))).max().unwrap_or(0)
     }
 
-    /// Materializes a row or column, and all implied ones before it, in the shared array so that new rows or
-    /// columns can be inserted before it.
+    /// Adds an implied row or column to the shared array, along with all preceding implied entries, so that
+    /// new rows or columns can be inserted before it.
     pub(super) fn materialize(
         &mut self,
         edit: &mut SheetEdit,

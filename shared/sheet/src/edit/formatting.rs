@@ -100,7 +100,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
+    /// [`EditError::Beyond`] if the range extends beyond the sheet, or [`EditError::TooLarge`] if it has too
     /// many cells or a style grows too large. Also fails if the sheet does not exist or the document is
     /// broken.
     pub fn format(
@@ -233,8 +233,8 @@ const SPACE: f64 = 6.0;
 /// Maximum automatic row height, in pixels.
 const HEIGHT_MAX: f64 = 400.0;
 
-/// Estimates the row height for wrapped text, in pixels. Fonts vary between devices, so it errs on the high
-/// side.
+/// Estimates the row height for wrapped text, in pixels. Fonts vary between devices, so the estimate errs on
+/// the high side.
 fn wrapped_height(text: &str, width: f64) -> f64 {
     let room = (width - 14.0).max(20.0);
     let lines: usize = text.split('\n').map(|line| wrapped_line_count(line, room)).sum();
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn full_column_borders_leave_room_for_more_rows() {
+    fn rows_can_be_inserted_after_adding_borders_to_an_entire_column() {
         let mut document = SheetDocument::new(1).unwrap();
         let column = CellRange { first_row: 0, last_row: Axis::Row.count() - 1, first_col: 1, last_col: 1 };
         let around = StyleChange::Borders(BorderSides::All, Some(Border::default()));

@@ -61,12 +61,12 @@ impl SheetDocument {
     /// Builds the updates for a new document. Each update is kept small so that applying it does not block
     /// for long. `annotate` can read the entire workbook and add notes to it.
     ///
-    /// Cells bypass the merge engine and are encoded directly, after all other edits, so this consumes the
-    /// document.
+    /// This consumes the document, because cells bypass the merge engine and are encoded directly after all
+    /// other edits.
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the workbook exceeds a limit,
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the workbook exceeds a limit, or
     /// [`EditError::Broken`] if the document is broken.
     pub fn import(
         mut self,
@@ -140,7 +140,8 @@ impl SheetDocument {
         })
     }
 
-    /// `insert` receives cell contents and styles, like [`SheetDocument::insert_all`].
+    /// Imports a workbook. Cell contents and styles are passed to `insert`, which works like
+    /// [`SheetDocument::insert_all`].
     fn import_workbook(
         &mut self,
         book: &ImportedWorkbook,
@@ -391,7 +392,7 @@ impl SheetDocument {
         Ok(from.styles.iter().filter_map(entry).collect())
     }
 
-    /// Also returns the number of formulas that cannot be stored.
+    /// Returns the map entries for the cells, and the number of formulas that cannot be stored.
     fn cell_entries(&self, sheet: &str, cells: &[ImportedCell]) -> Result<(Entries, usize), EditError> {
         if cells.len() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
@@ -426,7 +427,7 @@ impl SheetDocument {
         Ok((entries, refused))
     }
 
-    /// Returns the number of unsupported names.
+    /// Imports defined names and returns the number that are unsupported.
     fn import_names(&mut self, edit: &mut SheetEdit, names: &[(String, String)]) -> Result<usize, EditError> {
         let stored = |(name, formula): &(String, String)| {
             let formula = formula::to_absolute(formula).ok().filter(|_| is_valid_name(name))?;
@@ -445,7 +446,7 @@ impl SheetDocument {
         Ok(refused)
     }
 
-    /// Returns the number of notes over the per-document limit.
+    /// Imports notes and returns the number that exceed the per-document limit.
     fn import_notes(
         &mut self,
         edit: &mut SheetEdit,
@@ -511,7 +512,7 @@ fn append_or_skip(edit: &mut SheetEdit, part: Result<SheetEdit, EditError>) -> R
     }
 }
 
-/// A file may list a cell twice.
+/// Removes duplicates, keeping the last occurrence. A file may list the same cell twice.
 fn dedup_keeping_last(entries: Entries) -> Entries {
     BTreeMap::from_iter(entries).into_iter().collect()
 }

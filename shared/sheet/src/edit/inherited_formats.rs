@@ -17,22 +17,22 @@ use crate::grid::address::Reference;
 use crate::grid::cell::Cell;
 use crate::{CellKey, CellRange, Sheet, Workbook};
 
-/// Placeholder for a formula's first reference; later ones use the following code points. These private-use
-/// characters have no meaning in formulas.
+/// Placeholder for a formula's first reference. Subsequent references use consecutive code points. These
+/// private-use characters have no meaning in formulas.
 const FIRST_REFERENCE: u32 = 0xE000;
 /// Maximum number of references examined.
 const REFERENCES_MAX: usize = 1000;
 /// Maximum number of cells to scan when looking for the first number in a range.
 const CELLS_MAX: usize = 100;
-/// Maximum number of cells read across all references of a visible formula, which may be reread on every
-/// keystroke.
+/// Maximum total number of cells to read for one formula's references. A visible formula may be reread on
+/// every keystroke.
 const CELLS_OF_FORMULA_MAX: usize = 3 * CELLS_MAX;
 /// Maximum parenthesis depth that is parsed.
 const DEPTH_MAX: usize = 20;
 
 /// Date format for functions such as `TODAY`. It is the same in every locale, so it must be unambiguous.
 const DATE: &str = "yyyy-mm-dd";
-/// Maximum number of changed cells for which to look up the formulas that inherit their format.
+/// Maximum number of changed cells to check for dependent formulas that inherit their format.
 const CHANGED_MAX: usize = 100;
 
 /// A format and its number kind. `None` means a plain number.
@@ -125,8 +125,9 @@ impl Clone for InheritedFormatCache {
 }
 
 impl Sheet {
-    /// Returns a cell's effective number format: its own, or the one its formula inherits from other cells on
-    /// the sheet. A sum thus shows as currency as soon as its inputs do.
+    /// Returns a cell's effective number format, which is either set explicitly or inherited from the cells
+    /// that its formula references on the same sheet. For example, a sum is displayed as currency as soon as
+    /// its inputs are.
     pub fn effective_format(&self, key: CellKey) -> Option<Cow<'_, str>> {
         if let Some(own) = self.number_format(key) {
             return Some(Cow::Borrowed(own));
@@ -250,7 +251,8 @@ struct FormatInferrer<'a> {
 }
 
 impl FormatInferrer<'_> {
-    /// Returns `None` if the value is not a number or its format is unknown.
+    /// Parses an expression and returns its format, or `None` if the value is not a number or the format is
+    /// unknown.
     fn expression(&self, text: &str, depth: usize) -> Option<InheritedFormat> {
         if depth > DEPTH_MAX {
             return None;
@@ -380,7 +382,7 @@ mod tests {
     use crate::{CellRange, Position, SheetDocument};
 
     #[test]
-    fn sum_inherits_format_from_cells_filled_later() {
+    fn sum_inherits_format_from_values_entered_later() {
         let mut document = SheetDocument::new(1).unwrap();
         let mut type_into = |cells: &[(&str, &str)]| {
             for (name, text) in cells {

@@ -17,9 +17,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
-    /// many cells, [`EditError::Filtered`] if the kept content must move from or to a row that a filter
-    /// hides. Also fails if the sheet does not exist or the document is broken.
+    /// [`EditError::Beyond`] if the range extends beyond the sheet, [`EditError::TooLarge`] if it has too
+    /// many cells, or [`EditError::Filtered`] if the retained content would have to move into or out of a
+    /// filtered-out row. Also fails if the sheet does not exist or the document is broken.
     pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         here.key_at(range.last_row, range.last_col).ok_or(EditError::Beyond)?;
@@ -75,7 +75,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
+    /// broken.
     pub fn unmerge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         self.unmerge_within(&mut edit, sheet, range)?;
@@ -175,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn merge_keeps_the_first_value() {
+    fn merging_cells_keeps_the_first_value() {
         let mut document = SheetDocument::new(1).unwrap();
         let cells = [("C1", "5"), ("B2", "7"), ("A4", "=C1+1"), ("A5", "=SUM(A1:C2)")];
         document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
@@ -214,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn concurrent_merge_does_not_hide_values() {
+    fn merging_cells_does_not_hide_concurrently_entered_values() {
         let range = |from, to| CellRange::between(at(from), at(to));
         let seen = |document: &SheetDocument| {
             document.workbook().sheet(FIRST_SHEET).unwrap().merges().collect::<Vec<_>>()

@@ -8,7 +8,7 @@
 //! - `dimensions`: rows and columns. `sheets`: sheets. `names`: defined names. `charts`: charts.
 //! - `tables`: creates and expands tables.
 //! - `outline`: row and column groups. `undo`: undoes an action.
-//! - `attached`: objects attached to cells that stay in place during a reordering.
+//! - `attached`: keeps objects that are attached to cells in place during a reordering.
 //! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
 //! - `reorder`: moves rows and columns. `filters`: shared filters. `autofill`: autofill.
 //! - `replace`: find and replace. `notes`: cell notes and drop-down lists.

@@ -27,7 +27,7 @@ impl SheetDocument {
     ///
     /// [`EditError::Name`] if the name is not allowed, [`EditError::Formula`] if the formula is invalid,
     /// [`EditError::TooLarge`] if there are too many names, [`EditError::Table`] if the range is not valid
-    /// for a table, [`EditError::Broken`] if the document is broken.
+    /// for a table, or [`EditError::Broken`] if the document is broken.
     pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
         if formula.trim().is_empty() {
             return self.write_name(name, None);
@@ -46,9 +46,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range reaches outside the
-    /// sheet, [`EditError::TooLarge`] if there are too many names. Also fails if the sheet does not exist or
-    /// the document is broken.
+    /// [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range extends beyond the
+    /// sheet, or [`EditError::TooLarge`] if there are too many names. Also fails if the sheet does not exist
+    /// or the document is broken.
     pub fn name_cells(&mut self, sheet: &str, range: CellRange, name: &str) -> Result<SheetEdit, EditError> {
         let stored = formula::reference_to(self.sheet(sheet)?, range, true, true).ok_or(EditError::Beyond)?;
         self.write_name(name, Some(format!("={stored}")))

@@ -16,8 +16,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if the text is too long or there are too many notes, [`EditError::Beyond`] if
-    /// the cell is outside the sheet. Also fails if the sheet does not exist or the document is broken.
+    /// [`EditError::TooLarge`] if the text is too long or there are too many notes, or [`EditError::Beyond`]
+    /// if the cell is outside the sheet. Also fails if the sheet does not exist or the document is broken.
     pub fn write_note(
         &mut self,
         sheet: &str,
@@ -54,7 +54,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
+    /// broken.
     pub fn delete_notes(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let keys = here.notes_in(range).into_iter().flat_map(|(at, note)| {
@@ -80,8 +81,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Formula`] if `source` is an invalid formula, [`EditError::TooLarge`] if it is too long or
-    /// there are too many lists, [`EditError::Beyond`] if the range reaches outside the sheet. Also fails if
-    /// the sheet does not exist or the document is broken.
+    /// there are too many lists, or [`EditError::Beyond`] if the range extends beyond the sheet. Also fails
+    /// if the sheet does not exist or the document is broken.
     pub fn set_validation(
         &mut self,
         sheet: &str,

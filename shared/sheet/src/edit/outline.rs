@@ -1,4 +1,4 @@
-//! Groups of rows or columns, see [`outline`](crate::grid::outline).
+//! Row and column grouping. See [`outline`](crate::grid::outline).
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -17,7 +17,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range is empty or outside the sheet, [`EditError::TooLarge`] if there
+    /// [`EditError::Beyond`] if the range is empty or outside the sheet, or [`EditError::TooLarge`] if there
     /// would be too many groups or levels. Also fails if the sheet does not exist or the document is broken.
     pub fn group_dimension(
         &mut self,
@@ -59,7 +59,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
+    /// broken.
     pub fn collapse_dimension(
         &mut self,
         sheet: &str,
@@ -111,8 +112,8 @@ impl Sheet {
         self.rows().is_visible(cell.row) && self.cols().is_visible(cell.col)
     }
 
-    /// Returns this cell or the next visible one down or to the right, so that users cannot type into a
-    /// hidden cell after a group collapses.
+    /// Returns this cell if it is visible, or else the next visible cell below or to the right. This prevents
+    /// users from typing into a hidden cell after a group is collapsed.
     pub fn next_visible(&self, axis: Axis, at: Position) -> Position {
         let lines = self.dimension(axis);
         let is_seen = |place: &usize| lines.at(*place).is_some_and(|line| lines.is_visible(line));
@@ -148,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn collapse_hides_rows_and_expand_restores_them() {
+    fn collapsing_a_group_hides_rows_and_expanding_it_shows_them() {
         let mut document = SheetDocument::new(7).unwrap();
         perform(&mut document, SheetAction::Group(rows(2, 5), true));
         perform(&mut document, SheetAction::Group(rows(4, 2), true));
@@ -171,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn group_includes_remote_insert_and_is_unaffected_by_sort() {
+    fn group_includes_remotely_inserted_row_and_is_unaffected_by_sorting() {
         let mut people = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         let grouped = perform(&mut people[0], SheetAction::Group(rows(2, 3), true));
         people[1].type_into(FIRST_SHEET, Position { row: 8, col: 0 }, "x").unwrap();

@@ -40,7 +40,7 @@ pub(super) fn has_relative_anchors(cell: &Cell) -> bool {
 }
 
 impl Sheet {
-    /// Returns the formula with relative anchors for the cell at `key`, or `None` if it needs none.
+    /// Returns the formula with relative anchors for the cell at `key`, or `None` if no anchors are needed.
     pub(super) fn with_relative_anchors(&self, cell: &Cell, key: CellKey) -> Option<Cell> {
         let Cell::Formula(stored) = cell else { return None };
         let row = self.rows.position(key.row)?;

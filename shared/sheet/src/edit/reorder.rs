@@ -42,7 +42,7 @@ struct PlannedRanges<'a> {
 }
 
 impl SheetDocument {
-    /// Preserves the frozen row or column count, even if the last one moved.
+    /// Preserves the number of frozen rows or columns, even if the last frozen row or column was moved.
     fn preserve_frozen_count(
         &mut self,
         edit: &mut SheetEdit,
@@ -62,8 +62,8 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Merged`] if the move would split merged cells, [`EditError::Beyond`] if `to` is outside
-    /// the sheet, [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does not exist or
-    /// the document is broken.
+    /// the sheet, or [`EditError::TooLarge`] if `count` is too high. Also fails if the sheet does not exist
+    /// or the document is broken.
     pub fn move_dimension(
         &mut self,
         sheet: &str,
@@ -221,7 +221,8 @@ impl SheetDocument {
         }
     }
 
-    /// Rewrites the ranges that differ from the plan. The `running` totals get relative anchors.
+    /// Rewrites the ranges that differ from the plan, and adds relative anchors to the running totals in
+    /// `running`.
     fn write_planned_ranges(
         &mut self,
         edit: &mut SheetEdit,
@@ -368,9 +369,9 @@ impl BlockMove {
         }
     }
 
-    /// Expresses the move as a sort of entire rows, provided it stays within an observed range. If the move
-    /// also crosses the end of a smaller range, moving the slots is safer, unless that would re-anchor the
-    /// outer range.
+    /// Converts the move to an equivalent sort of entire rows, provided the move stays within an observed
+    /// range. If the move also crosses the end of a smaller range, it is safer to move the slots instead,
+    /// unless that would re-anchor the outer range.
     fn rotation(&self, sheet: &Sheet) -> Option<LogEntry> {
         let affected = self.affected();
         let has_merges =
@@ -392,7 +393,7 @@ impl BlockMove {
         Some(sheet.rows.sorts.sort(&slots, &sources, &BTreeSet::new()))
     }
 
-    /// Maps a position through the move.
+    /// Returns the new position of a row or column after the move.
     fn map_position(&self, at: usize) -> usize {
         let (from, count) = (&self.from, self.from.len());
         let first = if self.to > from.start { self.to - count } else { self.to };
@@ -403,8 +404,8 @@ impl BlockMove {
         if without >= first { without + count } else { without }
     }
 
-    /// Maps a range's first and last position through the move. A row or column that leaves the range does
-    /// not drag the endpoint with it.
+    /// Returns a range's first and last position after the move. An endpoint does not follow a row or column
+    /// that moves out of the range.
     fn map_span(&self, (first, last): Span) -> Span {
         let from = &self.from;
         let is_inside = first <= from.start && from.end <= last + 1;

@@ -10,13 +10,13 @@ use crate::grid::cell::{Cell, is_text_format};
 use crate::{CellKey, Sheet, SheetDocument, SheetEdit, SheetId, Workbook, formula};
 
 impl SheetDocument {
-    /// Replaces text in cells, as if the user retyped each one. Cells are read at call time, so other users'
-    /// intervening edits are preserved. If any cell fails, none is changed. Bulk replacement
-    /// [skips](Workbook::hidden_match_count) cells hidden from the user.
+    /// Replaces text in cells as if the user had retyped each cell. Cells are read when this is called, so
+    /// other users' intervening edits are preserved. If any replacement fails, no cells are changed. Bulk
+    /// replacement [skips](Workbook::hidden_match_count) cells hidden from the user.
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if too many cells would change or their text becomes too long,
+    /// [`EditError::TooLarge`] if too many cells would change or their text becomes too long, or
     /// [`EditError::Formula`] if a formula becomes invalid. Also fails if the sheet does not exist or the
     /// document is broken.
     pub fn replace(&mut self, sheet: &str, replacement: &Replacement) -> Result<SheetEdit, EditError> {
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn replace_across_sheets_is_one_undo_step() {
+    fn replacing_across_sheets_is_a_single_undo_step() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(None).unwrap();
         let cells = [("A1", "2024"), ("A2", "'2024"), ("A3", "in 2024"), ("A4", "=A1+2024")];

@@ -16,8 +16,8 @@ use crate::{SheetDocument, SheetEdit, key};
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
 
 impl SheetDocument {
-    /// Restores the workbook to an earlier state of the same document. This cannot be undone, but the
-    /// preceding version can be restored in turn.
+    /// Restores the workbook to an earlier state of the same document. This cannot be undone, but the user
+    /// can go back by restoring the version that it replaced.
     ///
     /// # Errors
     ///

@@ -55,8 +55,8 @@ pub fn cell_origin(
 }
 
 impl SheetDocument {
-    /// Reverts the edits made by the author `them`. The trace must come from this document and include
-    /// deleted content.
+    /// Reverts the edits made by the given author (`them`). The trace must come from this document and
+    /// include deleted content.
     ///
     /// # Errors
     ///

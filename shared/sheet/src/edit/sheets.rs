@@ -15,7 +15,7 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::Name`] if the name is taken or not allowed, [`EditError::TooLarge`] if there are too many
-    /// sheets, [`EditError::Broken`] if the document is broken.
+    /// sheets, or [`EditError::Broken`] if the document is broken.
     pub fn add_sheet(&mut self, name: Option<&str>) -> Result<(SheetId, SheetEdit), EditError> {
         if self.workbook.sheets().len() >= SHEETS_MAX {
             return Err(EditError::TooLarge);
@@ -45,7 +45,7 @@ impl SheetDocument {
         Ok((id, edit))
     }
 
-    /// Renames a sheet. Formulas use the new name.
+    /// Renames a sheet. Formulas that refer to it show the new name.
     ///
     /// # Errors
     ///
@@ -61,7 +61,8 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    /// [`EditError::NoSheet`] if the sheet does not exist, or [`EditError::Broken`] if the document is
+    /// broken.
     pub fn move_sheet(&mut self, sheet: &str, to: usize) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let others: Vec<f64> = self

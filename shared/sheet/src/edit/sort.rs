@@ -1,7 +1,7 @@
 //! Sorts rows by adding an entry to the [sort log](crate::grid::sort_log).
 //!
-//! Ranges and the cells beside the sorted range stay in place without being rewritten. References behave as
-//! in other spreadsheets:
+//! Range references and cells adjacent to the sorted range stay in place and are not rewritten. References
+//! behave as in other spreadsheet apps:
 //!
 //! | reference | after the sort |
 //! |---|---|
@@ -30,14 +30,14 @@ use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::{Cell, CellKey, Dimension, DimensionKey, Sheet, SheetDocument, SheetEdit};
 
 impl SheetDocument {
-    /// Reorders the rows of a range. Each number in `order` is the current position of a row. Cells beside
-    /// the range stay in place.
+    /// Reorders the rows of a range. Each number in `order` is the current position of a row. Cells to the
+    /// left and right of the range stay in place.
     ///
     /// # Errors
     ///
     /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many
-    /// rows, [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also fails if the
-    /// sheet does not exist or the document is broken.
+    /// rows, or [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also fails if
+    /// the sheet does not exist or the document is broken.
     pub fn sort_rows(
         &mut self,
         sheet: &str,
@@ -104,7 +104,7 @@ impl SheetDocument {
         self.without_undo(|document| document.write_attributes(edit, sheet, Axis::Row, vec![entry]))
     }
 
-    /// Returns the attribute writes that add a sort to the log, after a checkpoint if one is due.
+    /// Returns the attribute writes that add a sort to the log. A checkpoint is written first if one is due.
     pub(super) fn log_writes(
         &self,
         rows: &Dimension,
@@ -152,8 +152,8 @@ impl SheetDocument {
         }
     }
 
-    /// Finds the references to single rows that must keep their address, and anchors them to their slots.
-    /// Also returns the sorted formulas that depend on the order, such as running totals.
+    /// Finds single-row references whose addresses must not change, and anchors them to their slots. Also
+    /// returns the formulas in the sorted range that depend on row order, such as running totals.
     fn affected_formulas(
         &self,
         here: &Sheet,
@@ -272,7 +272,8 @@ fn columns_beside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
     columns.into_iter().map(|col| here.cols.id(col).into_owned()).collect()
 }
 
-/// Adjusts a reference in a formula whose row moves along with other rows. `None` if it goes out of bounds.
+/// Adjusts a reference in a formula whose row is moved along with other rows. Returns `None` if the reference
+/// would be out of bounds.
 fn shift_with_row(target: &Reference, from: usize, to: usize, rows: &Range<usize>) -> Option<Reference> {
     if let (Some(first), Some(last)) = (target.first.row, target.last.and_then(|last| last.row)) {
         let is_all = first.position <= rows.start && rows.end <= last.position + 1;

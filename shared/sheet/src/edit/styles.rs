@@ -20,7 +20,7 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
+    /// [`EditError::Beyond`] if the range extends beyond the sheet, or [`EditError::TooLarge`] if it has too
     /// many cells or a style grows too large. Also fails if the sheet does not exist or the document is
     /// broken.
     pub fn restyle(
@@ -194,7 +194,7 @@ fn sheet_updates_from_row(here: &Sheet, first_row: usize, restyle: impl Fn(&mut 
     put
 }
 
-/// Returns style updates for the given cells that are in the range.
+/// Returns style updates for any of the given cells that fall within the range.
 fn explicit_cell_updates(
     here: &Sheet,
     range: CellRange,

@@ -14,9 +14,9 @@ impl SheetDocument {
     ///
     /// # Errors
     ///
-    /// [`EditError::Table`] if the range has only one row or overlaps another table, [`EditError::TooLarge`]
-    /// if it is too wide or there are too many tables. Also fails if the sheet does not exist or the document
-    /// is broken.
+    /// [`EditError::Table`] if the range has only one row or overlaps another table, or
+    /// [`EditError::TooLarge`] if it is too wide or there are too many tables. Also fails if the sheet does
+    /// not exist or the document is broken.
     pub fn create_table(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         self.check_table(sheet, range, "")?;
         let range = self.workbook.without_totals(self.sheet(sheet)?, range);
@@ -185,7 +185,7 @@ impl SheetDocument {
         self.fill_new_rows(edit, sheet, added, (before.first_row + 1..=before.last_row).rev())
     }
 
-    /// Extends a table's columns into new rows, using the first non-blank `old_rows` as templates.
+    /// Fills in a table's new rows, using the first non-blank rows in `old_rows` as templates.
     fn fill_new_rows(
         &mut self,
         edit: &mut SheetEdit,
@@ -287,8 +287,8 @@ impl SheetDocument {
         column.map_or(Ok(()), |column| self.copy_template_row(edit, sheet, column, at.row, None))
     }
 
-    /// Copies styles and formulas from row `model` into cells that have none. A formula counts as a column
-    /// formula only if row `neighbour` has it too.
+    /// Copies styles and formulas from row `model` into cells that do not have their own. A formula is
+    /// treated as a column formula only if it also appears in row `neighbour`.
     fn copy_template_row(
         &mut self,
         edit: &mut SheetEdit,

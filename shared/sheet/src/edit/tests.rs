@@ -177,7 +177,7 @@ fn copied_formula_survives_insert_or_sort() {
 }
 
 #[test]
-fn references_follow_cut_cells() {
+fn references_are_updated_when_cells_are_cut_and_pasted() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [
@@ -218,7 +218,7 @@ fn references_follow_cut_cells() {
 }
 
 #[test]
-fn cut_and_paste_handles_other_sheets_and_overlaps() {
+fn cut_and_paste_works_across_sheets_and_with_overlapping_ranges() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [("A1", "=A2+C1"), ("A2", "3"), ("C1", "=A1+A2")] {
@@ -268,7 +268,7 @@ fn copied_column_preserves_empty_rows() {
 }
 
 #[test]
-fn references_follow_moved_column_including_empty_cells() {
+fn moving_a_column_updates_references_even_to_empty_cells() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [
@@ -324,7 +324,7 @@ fn pasting_into_percent_cells_does_not_rescale_numbers() {
 }
 
 #[test]
-fn styling_to_end_of_sheet_produces_small_update() {
+fn formatting_to_the_end_of_the_sheet_produces_a_small_update() {
     let mut fixture = Fixture::new();
     let all = CellRange { last_row: SHEET_ROWS_MAX - 1, last_col: SHEET_COLS_MAX - 1, ..range("A1", "A1") };
     let column = CellRange { last_row: SHEET_ROWS_MAX - 1, ..range("B1", "B1") };
@@ -399,7 +399,7 @@ fn link_on_empty_cell_shows_its_url() {
 }
 
 #[test]
-fn typed_link_gets_a_default_scheme() {
+fn link_entered_without_a_scheme_uses_the_default_scheme() {
     let links =
         ["example.org/a:b", " ana@example.org", "#A.B!C1", "file:a.txt", "tea"].map(crate::style::parse_link);
     assert_eq!(
@@ -409,7 +409,7 @@ fn typed_link_gets_a_default_scheme() {
 }
 
 #[test]
-fn charts_grow_with_their_table() {
+fn chart_range_expands_when_its_table_grows() {
     let mut fixture = Fixture::new();
     fixture
         .document
@@ -430,7 +430,7 @@ fn charts_grow_with_their_table() {
 }
 
 #[test]
-fn renaming_a_header_reports_a_name_change() {
+fn renaming_a_table_header_reports_a_change_to_defined_names() {
     let mut document = Fixture::new().document;
     document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\n1").unwrap();
     document.create_table(FIRST_SHEET, range("A1", "A2")).unwrap();
@@ -519,7 +519,7 @@ fn deleting_total_row_keeps_all_data_rows() {
 }
 
 #[test]
-fn paste_and_fill_extend_totals_and_undo_reverts_them() {
+fn paste_and_fill_extend_total_ranges_and_can_be_undone() {
     let mut fixture = costs("|;|;|;|;Total|=SUM(B2:B4)");
     fixture.document.paste_text(FIRST_SHEET, range("B6", "B6"), "1\n2").unwrap();
     fixture
@@ -542,7 +542,7 @@ fn total_row_does_not_inherit_column_formulas() {
 }
 
 #[test]
-fn sections_are_bounded_by_totals() {
+fn total_rows_split_a_range_into_sections() {
     let fixture = costs("Home|=SUM(B2:B4);Zoo|5;Bus|6;Fun|=SUM(B6:B7);All|=B5+B8");
     let workbook = fixture.document.workbook();
     let sections =

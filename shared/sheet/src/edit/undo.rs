@@ -107,8 +107,9 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Returns true if the sheet or a row in one of the slots has been deleted. Undoing a sort would move the
-    /// deleted row to another slot, hiding that slot's cells outside the sorted range.
+    /// Returns true if the sheet has been deleted, or if any of the slots contains a deleted row. Undoing a
+    /// sort would move the deleted row to another slot, which would hide that slot's cells outside the sorted
+    /// range.
     fn is_any_deleted(&self, sheet: &str, slots: &[DimensionKey]) -> bool {
         self.workbook.sheet(sheet).map(Sheet::rows).is_none_or(|rows| {
             slots.iter().any(|slot| rows.position(rows.arrangement().rows.row(*slot)).is_none())

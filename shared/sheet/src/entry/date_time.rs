@@ -5,11 +5,12 @@ use super::number::split_sign;
 use crate::format::calendar::{self, DAY, DateTimeSerial};
 use crate::locale::{DateOrder, Locale};
 
-/// Two-digit years below this are in the current century.
+/// Two-digit years below this value are assumed to be in the current century.
 const CENTURY_SPLIT: i32 = 30;
 /// Maximum number of hour digits in a duration.
 const HOUR_DIGITS_MAX: usize = 4;
-/// Maximum length of a date and time, in bytes. Longer strings are not probed for a date at every space.
+/// Maximum length of a date and time string, in bytes. The limit avoids trying to parse a date at every space
+/// in a long string.
 const DATE_TIME_BYTES_MAX: usize = 100;
 /// English month names, accepted in every locale.
 const ENGLISH: [&str; 12] = [

@@ -6,7 +6,8 @@ use crate::format::calendar::DateTimeSerial;
 use crate::format::{self, NumberFormat, NumberKind};
 use crate::locale::Locale;
 
-/// Formats a number for editing in a cell with this format: a date as a date, a percentage with its sign.
+/// Formats a number for editing in a cell with the given format. Dates are shown as dates, and percentages
+/// include the percent sign.
 pub(crate) fn to_input_text(number: f64, format: Option<&str>, locale: &Locale) -> String {
     let plain = || format::format_for_editing(number, 0, locale);
     let Some(format) = format.map(NumberFormat::parse) else { return plain() };

@@ -29,7 +29,8 @@ fn common_value<T: PartialEq>(mut all: impl Iterator<Item = T>) -> Option<T> {
     all.all(|other| other == first).then_some(first)
 }
 
-/// Returns the decimal separator if the text parses as a number with only one of the two candidates.
+/// Infers the decimal separator. Succeeds only if exactly one of the two candidates makes the text a valid
+/// number.
 fn infer_decimal_separator(text: &str, locale: &Locale) -> Option<char> {
     if !text.contains(['.', ',']) {
         return None;

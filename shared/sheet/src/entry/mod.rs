@@ -1,5 +1,4 @@
-//! Parses user input into a value, like other spreadsheet apps, but avoids conversions that the user did not
-//! intend.
+//! Parses user input into a value as other spreadsheet apps do, while avoiding unintended conversions.
 //!
 //! Ambiguous input is parsed in the user's locale. Unambiguous input is parsed the same everywhere (`39,50`
 //! is not a thousands grouping in any locale). Phone numbers, nonexistent dates and numbers that would lose
@@ -40,7 +39,7 @@ pub enum CellInput {
 pub struct InputContext {
     /// Number and date conventions.
     pub locale: Locale,
-    /// Year for dates typed without one. If `None`, they remain text.
+    /// The default year for dates typed without a year. If `None`, such dates are treated as text.
     pub year: Option<i32>,
 }
 

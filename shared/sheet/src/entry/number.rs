@@ -4,15 +4,15 @@ use crate::locale::Locale;
 
 /// Integers this large or larger lose precision in a 64-bit float.
 const EXACT_INTEGERS: u64 = 1 << 53;
-/// An integer with a plus sign and at least this many digits is a phone number.
+/// An integer with a plus sign and at least this many digits is treated as a phone number.
 const PHONE_DIGITS: usize = 8;
 /// Minimum decimal places for a currency amount.
 const AMOUNT_PLACES: usize = 2;
 /// Maximum number of digits in the integer part, numerator or denominator of `1 3/4`.
 const FRACTION_DIGITS_MAX: usize = 3;
 
-/// Currency symbols, and ISO 4217 codes that are neither units nor words. Where one is a prefix of another,
-/// the longer comes first.
+/// Currency symbols, plus the ISO 4217 codes that cannot be mistaken for units or ordinary words. If one
+/// entry is a prefix of another, the longer entry comes first.
 const CURRENCIES: &[&str] = &[
     "US$", "R$", "A$", "C$", "zł", "Kč", "kr.", "kr", "Fr.", "Rs.", "Rs", "TL", "AED", "ARS", "AUD", "BGN",
     "BRL", "CAD", "CHF", "CLP", "CNY", "CZK", "DKK", "EGP", "EUR", "GBP", "HKD", "HUF", "IDR", "ILS", "INR",
@@ -83,7 +83,7 @@ pub(super) fn read(text: &str, locale: &Locale) -> Option<(f64, Option<String>)>
 }
 
 impl<'a> Affixes<'a> {
-    /// Strips the outermost affix. `None` if there is none or it is not allowed there.
+    /// Strips the outermost affix. Returns `None` if there is no affix or it is not allowed in that position.
     fn strip_outermost(&mut self, text: &'a str, locale: &Locale) -> Option<&'a str> {
         if self.sign.is_none() && !self.in_brackets {
             if let Some((sign, rest)) = split_sign(text) {
@@ -131,7 +131,8 @@ fn format(digits: &Digits, marks: &Affixes<'_>) -> Option<String> {
     })
 }
 
-/// Parses `1 3/4`. A bare `3/4` is a date in many locales, and `7 24/7` is not a number.
+/// Parses a mixed fraction such as `1 3/4`. Rejects a bare `3/4`, which is a date in many locales, and input
+/// such as `7 24/7`, which is not a number.
 fn fraction(text: &str) -> Option<(f64, String)> {
     let (sign, size) = split_sign(text).unwrap_or(('+', text));
     let (whole, part) = size.split_once(' ')?;
@@ -146,7 +147,7 @@ fn fraction(text: &str) -> Option<(f64, String)> {
     (over < under).then(|| (if sign == '-' { -size } else { size }, format!("# {places}/{places}")))
 }
 
-/// Splits off a leading sign. Web pages use a minus sign or a dash instead of a hyphen.
+/// Splits off a leading sign. Accepts a minus sign or a dash, which web pages use instead of a hyphen.
 pub(super) fn split_sign(text: &str) -> Option<(char, &str)> {
     let sign = text.chars().next().filter(|sign| matches!(sign, '+' | '-' | '−' | '–'))?;
     Some((if sign == '+' { '+' } else { '-' }, text[sign.len_utf8()..].trim_start()))
@@ -182,7 +183,7 @@ fn is_currency_sign(letter: char) -> bool {
     is_usual || matches!(letter, '֏' | '؋' | '৳' | '៛' | '﷼' | '＄' | '￡' | '￥' | '￦')
 }
 
-/// The integer part of `12,-`, `12.–` or `12,--`.
+/// Returns the integer part of an amount such as `12,-`, `12.–` or `12,--`.
 fn without_cents<'a>(text: &'a str, locale: &Locale) -> Option<&'a str> {
     let is_dash = |letter: char| matches!(letter, '-' | '–' | '—');
     text.ends_with(is_dash).then(|| text.trim_end_matches(is_dash).strip_suffix(locale.decimal))?

@@ -154,7 +154,7 @@ fn currency_dates_and_times_keep_their_input_format() {
 }
 
 #[test]
-fn non_numeric_or_lossy_input_remains_text() {
+fn input_stays_text_unless_it_converts_to_a_number_without_loss() {
     for (country, texts) in [
         (
             "en_US",
@@ -244,7 +244,7 @@ fn infers_number_notation_from_column() {
 }
 
 #[test]
-fn cell_editor_shows_values_in_input_notation() {
+fn cell_editor_shows_values_as_they_would_be_typed() {
     for (country, number, format, wanted) in [
         ("en_US", 46067.0, Some("dd.mm.yyyy"), "02/14/2026"),
         ("en_US", 46067.0, Some("yyyy-mm-dd"), "2026-02-14"),
@@ -298,7 +298,7 @@ proptest! {
     }
 
     #[test]
-    fn every_number_can_be_typed(
+    fn every_finite_number_round_trips_through_input_text(
         number in any::<f64>().prop_filter("finite", |number| number.is_finite()),
         format in prop::option::of(prop::sample::select(vec!["0%", "hh:mm", "dd.mm.yyyy", "0.00", "[h]:mm:ss", "$#,##0.00"])),
         country in 0..COUNTRIES.len(),

@@ -1,14 +1,17 @@
-//! Sheets as CSV (RFC 4180 with LF), as printed by `redis-cli GET` and exchanged with other apps.
+//! CSV serialization for sheets (RFC 4180 with LF line endings). Used for `redis-cli GET` output and for
+//! exchanging data with other apps.
 //!
-//! Spreadsheet apps evaluate any field that starts like a formula, even if quoted. Such text is prefixed with
-//! an apostrophe ([`escape_formula`]), which our importer strips ([`unescape_formula`]).
+//! Spreadsheet apps evaluate any field that looks like the start of a formula, even if it is quoted. Such
+//! text is prefixed with an apostrophe ([`escape_formula`]), which our importer strips
+//! ([`unescape_formula`]).
 
 use shared::limits::SHEET_CELLS_MAX;
 
 use crate::CellKey;
 use crate::workbook::Sheet;
 
-/// The cells are too far apart: nearly all of the CSV would be commas and empty lines.
+/// The error returned when a sheet is so sparse that its CSV would consist almost entirely of commas and
+/// empty lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the data spans too many rows and columns for CSV")]
 pub struct SparseSheetError;
@@ -16,7 +19,7 @@ pub struct SparseSheetError;
 /// Characters that start a formula in Excel or LibreOffice.
 const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
 
-/// Characters that apps split on regardless of the file's delimiter.
+/// Characters that other apps treat as field separators, regardless of the file's delimiter.
 const USUAL_SEPARATORS: [char; 3] = [',', ';', '\t'];
 
 /// Escapes text so that no app evaluates it as a formula.

@@ -1,8 +1,8 @@
 //! A workbook addressed by names and positions instead of ids: the intermediate form between a document and
 //! an external file.
 //!
-//! There is a field for each sheet feature that files also support. `file/xlsx` reads and writes these
-//! fields, and `edit/import` loads them into a document.
+//! Each sheet feature that can be stored in a file has a corresponding field. `file/xlsx` reads and writes
+//! these fields, and `edit/import` loads them into a document.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -56,7 +56,7 @@ pub struct ImportedSheet {
     pub dynamic_arrays: Vec<Position>,
     /// Conditional formats, highest priority first. Formulas are in display form.
     pub rules: Vec<(CellRange, Rule)>,
-    /// Drop-down lists. If a cell has several, the last wins.
+    /// Drop-down lists. If several lists apply to a cell, the last one takes precedence.
     pub lists: Vec<ImportedValidation>,
     /// Charts, images and text boxes.
     pub charts: Vec<ImportedChart>,
@@ -75,18 +75,18 @@ pub struct ImportedFilter {
     pub range: CellRange,
     /// Conditions by column position.
     pub conditions: Vec<(usize, Condition)>,
-    /// The filtered-out rows, which files store as hidden.
+    /// The filtered-out rows. Files store them as hidden rows.
     pub hidden: Vec<usize>,
 }
 
 /// A drop-down list.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ImportedValidation {
-    /// The cells it applies to.
+    /// The cells that the list applies to.
     pub range: CellRange,
     /// The list items. Formulas are in display form.
     pub source: ValidationSource,
-    /// Whether other input is rejected.
+    /// Whether values that are not in the list are rejected.
     pub strict: bool,
 }
 
@@ -111,7 +111,7 @@ pub struct ImportedChart {
     pub stacking: Stacking,
     /// Explicit series, with references in display form.
     pub series: Vec<ChartSeries>,
-    /// The image, if this object is an image.
+    /// The image data, if this object is an image.
     pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
@@ -128,7 +128,7 @@ pub struct ImportedCell {
     pub formula: Option<String>,
 }
 
-/// A cell note. Files allow only one per cell.
+/// A cell note. The file formats allow only one note per cell.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ImportedNote {
     /// Position of the cell.
@@ -146,7 +146,7 @@ pub struct ImportedDimension {
     pub range: DimensionRange,
     /// Height or width in pixels, if set.
     pub size: Option<f64>,
-    /// Whether they are hidden.
+    /// Whether the rows or columns are hidden.
     pub hidden: bool,
     /// Default style for the cells in these rows or columns.
     pub style: Option<usize>,
@@ -168,8 +168,8 @@ impl ImportedWorkbook {
         self.sheets.iter().any(|sheet| sheet.cells.iter().any(is_known))
     }
 
-    /// Converts a document for export. `names` holds the sheet names to use in the file. `value` returns a
-    /// cell's value, and `spilled` the empty cells that formulas spill into.
+    /// Converts a document for export. `names` lists the sheet names to use in the file. `value` returns a
+    /// cell's value, and `spilled` returns the empty cells that formulas spill into.
     pub fn from_workbook(
         workbook: &Workbook,
         names: &BTreeMap<SheetId, String>,

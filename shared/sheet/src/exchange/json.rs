@@ -31,8 +31,9 @@ struct JsonCell {
 }
 
 /// Returns the workbook as JSON:
-/// `{"sheets":[{"id","name","rows","cols","cells":{"A1":{"value","formula"}}}]}`. Only formulas have
-/// `formula`. `rows` and `cols` count up to the last cell. Dates and times are strings, see [`plain`].
+/// `{"sheets":[{"id","name","rows","cols","cells":{"A1":{"value","formula"}}}]}`. Only formula cells have a `formula` field. `rows` and `cols`
+/// are the row and column counts up to the last used cell. Dates and times are written as strings; see
+/// [`plain`].
 ///
 /// `filled` returns the cells of a sheet that have computed values, and `value` returns the computed value of
 /// a cell.

@@ -14,7 +14,8 @@ const FIRST_YEAR: i32 = 1583;
 /// Latest year that spreadsheets support.
 const LAST_YEAR: i32 = 9999;
 
-/// A timestamp with millisecond precision, which absorbs rounding errors from adding times.
+/// A timestamp with millisecond precision. The limited precision hides rounding errors caused by adding
+/// times.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct DateTimeSerial {
     /// Milliseconds since 1899-12-30.
@@ -54,8 +55,8 @@ pub(crate) fn date_serial(year: i32, month: u32, day: u32) -> Option<i64> {
     (FIRST_YEAR..=LAST_YEAR).contains(&year).then(|| i64::from(date.num_days_from_ce()) - EPOCH)
 }
 
-/// Returns the serial numbers of month starts at intervals of `months` months, beginning at or before `low`
-/// and ending at or after `high`. Returns `None` if any of them is not a valid date.
+/// Returns serial numbers for the first day of the month, spaced `months` months apart. The sequence starts
+/// at or before `low` and ends at or after `high`. Returns `None` if any of the dates is invalid.
 pub fn month_starts(low: f64, high: f64, months: u32) -> Option<Vec<f64>> {
     let (date, months) = (DateTimeSerial::from_number(low)?.date()?, months.max(1));
     let mut month = (date.year_ce().1 * 12 + date.month0()) / months * months;

@@ -9,8 +9,8 @@ pub(super) struct FormatSection {
     pub(super) condition: Option<SectionCondition>,
     pub(super) color: Option<&'static str>,
     pub(super) parts: Vec<FormatToken>,
-    /// Whether the section contains codes that other apps support but we treat as literal text, such as an
-    /// era.
+    /// Whether the section contains codes, such as an era code, that other apps support but we treat as
+    /// literal text.
     pub(super) is_foreign: bool,
 }
 
@@ -73,7 +73,7 @@ pub(super) struct DisplayDetail {
     pub(super) date: bool,
     /// True if hours may exceed 24.
     pub(super) duration: bool,
-    /// 0 for no time, 1 for minutes, 2 for seconds.
+    /// The time precision: 0 if no time is shown, 1 for minutes, or 2 for seconds.
     pub(super) time: usize,
     pub(super) places: usize,
 }

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-/// Integers below this number are exact in a 64-bit float.
+/// Integers below this value can be represented exactly as a 64-bit float.
 pub(super) const EXACT_INTEGERS: f64 = 9_007_199_254_740_992.0;
 
 /// Absolute value of a number as `0.DIGITS × 10^point`. Zero has no digits.
@@ -54,7 +54,7 @@ impl Decimal {
         self
     }
 
-    /// Rounds to the given decimal places, half away from zero.
+    /// Rounds to the given number of decimal places. Ties are rounded away from zero.
     pub(super) fn rounded(mut self, places: i32) -> Decimal {
         let kept = self.point.saturating_add(places);
         if kept < 0 {
@@ -82,7 +82,7 @@ impl Decimal {
         self.trimmed()
     }
 
-    /// Returns the digits before the point without leading zeros, and `places` digits after it.
+    /// Returns the integer digits, without leading zeros, and the first `places` fractional digits.
     pub(super) fn split(&self, places: usize) -> (Vec<u8>, Vec<u8>) {
         let digit = |at: i32| usize::try_from(at).ok().and_then(|at| self.digits.get(at)).copied();
         let whole = (0..self.point).map(|at| digit(at).unwrap_or(0));
@@ -90,7 +90,7 @@ impl Decimal {
         if self.is_zero() { (Vec::new(), vec![0; places]) } else { (whole.collect(), after.collect()) }
     }
 
-    /// Returns the number of digits after the point.
+    /// Returns the number of digits after the decimal point.
     pub(super) fn places(&self) -> usize {
         usize::try_from(self.digits.len() as i32 - self.point).unwrap_or(0)
     }

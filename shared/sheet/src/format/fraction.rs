@@ -5,7 +5,7 @@ use super::code::FormatToken;
 /// Maximum number of digits in a denominator.
 const DIGITS_MAX: usize = 4;
 
-/// Formats a number's absolute value. The flag is true if it displays as zero.
+/// Formats a number's absolute value. The returned flag is true if the number is displayed as zero.
 pub(super) fn format_fraction(parts: &[FormatToken], slash: usize, size: f64) -> (String, bool) {
     let is_digit = |part: &&FormatToken| matches!(part, FormatToken::Digit(_));
     let (before, after) = (&parts[..slash], &parts[slash + 1..]);

@@ -5,8 +5,8 @@
 //!
 //! # Layout
 //!
-//! - `code`: parses a format. `number`, `fraction`, `time`: apply it to a number.
-//! - [`presets`]: menu presets, and increasing or decreasing decimal places.
+//! - `code`: parses format codes. `number`, `fraction`, `time`: apply a format to a number.
+//! - [`presets`]: menu presets and helpers for changing the number of decimal places.
 //! - `decimal`: decimal digits and rounding. `calendar`: date and time serial numbers.
 
 pub(super) mod calendar;
@@ -79,12 +79,13 @@ pub fn format_exact(number: f64) -> String {
     format_signed(number, &Decimal::exact(number), '.')
 }
 
-/// Formats a computed number for export with 15 digits, since the rest is floating-point error.
+/// Formats a computed number for export. Only 15 digits are kept, since any further digits are floating-point
+/// noise.
 pub fn format_computed(number: f64) -> String {
     format_signed(number, &Decimal::for_display(number), '.')
 }
 
-/// Formats a number, scaled by a power of ten, at full precision for editing.
+/// Scales a number by a power of ten and formats it at full precision for editing.
 pub(super) fn format_for_editing(number: f64, shift: i32, locale: &Locale) -> String {
     format_signed(number, &Decimal::exact(number).shifted(shift), locale.decimal)
 }
@@ -100,7 +101,7 @@ fn format_signed(number: f64, decimal: &Decimal, point: char) -> String {
 }
 
 impl NumberFormat {
-    /// Parses a format. Never fails, because unknown parts are literal text.
+    /// Parses a format. Never fails, because unrecognized parts are treated as literal text.
     pub fn parse(code: &str) -> NumberFormat {
         NumberFormat { sections: code::parse(code) }
     }
@@ -139,7 +140,8 @@ impl NumberFormat {
         time::format_date_time(&section.parts, number, locale).filter(|_| number >= 0.0 || is_duration)
     }
 
-    /// Formats a string. Only the fourth section, or a final one with `@`, applies.
+    /// Formats a string using the format's fourth section, or its last section if that contains `@`. Other
+    /// sections do not apply to text.
     pub fn format_text(&self, text: &str) -> String {
         let with_place = self.sections.last().filter(|section| section.parts.contains(&FormatToken::Value));
         let Some(section) = self.sections.get(3).or(with_place) else { return text.to_owned() };
@@ -153,7 +155,8 @@ impl NumberFormat {
         parts.collect()
     }
 
-    /// Returns the format's color for a number, such as `[Red]`, as `#rrggbb`.
+    /// Returns the color that the format specifies for a number (for example with `[Red]`), in `#rrggbb`
+    /// notation.
     pub fn color(&self, number: f64) -> Option<&'static str> {
         self.section(number).0.color
     }

@@ -6,11 +6,11 @@ use crate::locale::Locale;
 
 /// The digit layout of a format.
 struct DigitLayout {
-    /// Number of digits before the point.
+    /// Number of digits before the decimal point.
     whole: usize,
-    /// Number of digits after the point.
+    /// Number of digits after the decimal point.
     after: usize,
-    /// Number of digits in the exponent, or `None` without an exponent.
+    /// Number of digits in the exponent, or `None` if there is no exponent.
     exponent: Option<usize>,
     /// Whether thousands separators are used.
     grouped: bool,
@@ -49,7 +49,7 @@ impl DigitLayout {
     }
 }
 
-/// Formats a number's absolute value. The flag is true if it displays only zeros.
+/// Formats a number's absolute value. The returned flag is true if the number is displayed as zero.
 pub(super) fn format_digits(parts: &[FormatToken], size: f64, locale: &Locale) -> (String, bool) {
     let places = DigitLayout::from_parts(parts);
     let decimal = Decimal::for_display(size).shifted(places.shift);
@@ -152,8 +152,8 @@ fn push_integer_digit(
     }
 }
 
-/// Returns the mantissa and exponent. With several integer digits (`##0.0E+0`), the exponent is a multiple of
-/// their count.
+/// Returns the mantissa and exponent. If the format has several integer digits, as in `##0.0E+0`, the
+/// exponent is a multiple of the number of integer digits.
 fn scientific(decimal: Decimal, places: &DigitLayout) -> (Decimal, i32) {
     let step = places.whole.max(1) as i32;
     let mut exponent = decimal.exponent().div_euclid(step) * step;

@@ -1,4 +1,4 @@
-//! Number format presets for menus, and increasing or decreasing decimal places.
+//! Number format presets for menus, and helpers for changing the number of decimal places.
 
 use serde::Serialize;
 use ts_rs::TS;
@@ -29,7 +29,7 @@ pub enum Choice {
     Time,
     /// Date and time.
     DateTime,
-    /// Hours that may exceed 24.
+    /// A duration, which can exceed 24 hours.
     Duration,
     /// Input is kept as text.
     Text,
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn changing_decimals_updates_every_section() {
+    fn changing_decimal_places_updates_every_format_section() {
         for (code, more, fewer) in [
             (None, Some("0.000"), Some("0.0")),
             (Some("0"), Some("0.0"), None),

@@ -11,7 +11,7 @@ use super::FormulaError;
 ///
 /// # Errors
 ///
-/// [`FormulaError::TooLong`] if it has more than [`FORMULA_BYTES_MAX`] bytes, and the errors of
+/// [`FormulaError::TooLong`] if the formula exceeds [`FORMULA_BYTES_MAX`] bytes, or any error from
 /// [`check_nesting`].
 pub fn check(formula: &str) -> Result<usize, FormulaError> {
     if formula.len() > FORMULA_BYTES_MAX {
@@ -20,13 +20,12 @@ pub fn check(formula: &str) -> Result<usize, FormulaError> {
     check_nesting(formula)
 }
 
-/// Like [`check`], but without the length limit. Used for formulas derived from one that has already been
-/// checked.
+/// Like [`check`], but without the length limit. Used for formulas derived from a previously checked formula.
 ///
 /// # Errors
 ///
-/// [`FormulaError::TooDeep`] if it is nested too deeply, [`FormulaError::Unbalanced`] for an unmatched
-/// closing bracket, [`FormulaError::Quote`] for an unclosed quote.
+/// [`FormulaError::TooDeep`] if the formula is nested too deeply, [`FormulaError::Unbalanced`] for an
+/// unmatched closing bracket, or [`FormulaError::Quote`] for an unclosed quote.
 pub fn check_nesting(formula: &str) -> Result<usize, FormulaError> {
     let (mut open, mut signs, mut quote) = (0usize, 0usize, None);
     let mut column_end = 0;

@@ -16,7 +16,7 @@ use crate::{Axis, CellRange, Dimension, Position, Sheet, Workbook};
 /// # Errors
 ///
 /// [`FormulaError::Beyond`] if a reference is out of bounds, [`FormulaError::TooLong`] if the stored form is
-/// too long, and the errors of [`shift`].
+/// too long, or any error from [`shift`].
 pub fn to_stored(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, FormulaError> {
     let open = check(typed)?;
     let mut out = String::with_capacity(typed.len() * 2);
@@ -94,8 +94,8 @@ pub fn to_display_with(
     out
 }
 
-/// Resolves a stored formula that is a single sheet-qualified reference, as most defined names are. `None`
-/// for any other formula, or if the cells were deleted.
+/// Resolves a stored formula that consists of a single sheet-qualified reference, which is typical for
+/// defined names. Returns `None` for any other formula, or if the cells were deleted.
 pub fn resolve_range<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, CellRange)> {
     let pieces = stored::tokenize(stored.strip_prefix('=').unwrap_or(stored));
     let [stored::StoredToken::Reference(reference)] = &pieces[..] else { return None };

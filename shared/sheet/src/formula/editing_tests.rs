@@ -1,4 +1,4 @@
-//! Runs the cases in `editing.tsv`, which the web app must pass too.
+//! Runs the test cases in `editing.tsv`. The web app must pass the same cases.
 
 use super::convert::push_sheet_name;
 use super::functions::{CaretContext, Function, context_at_caret};

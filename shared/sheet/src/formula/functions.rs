@@ -1,4 +1,4 @@
-//! The function catalog: user help, and metadata for the engine and file formats.
+//! The function catalog, which provides help text for users and metadata for the engine and file formats.
 //!
 //! `functions.tsv` has one row for each function, with these columns:
 //!
@@ -78,8 +78,8 @@ pub enum FunctionTrait {
     SkipsTexts,
     /// Accepts only numbers. The engine ignores non-numeric values or treats them as 0.
     OnlyNumbers,
-    /// Measures statistical dispersion. The engine incorrectly returns 0 for close values such as 79440523.45
-    /// and 79440523.48.
+    /// Measures statistical dispersion. The engine incorrectly returns 0 for nearly equal values such as
+    /// 79440523.45 and 79440523.48.
     Spread,
     /// Matches ranges against criteria, and may extend a smaller range to match the size of another range.
     Criteria,
@@ -101,7 +101,7 @@ pub enum FunctionTrait {
     Changing,
 }
 
-/// The context at the caret, for formula help.
+/// The syntactic context at the caret, used to show formula help.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CaretContext {
     /// A partially typed name.
@@ -120,7 +120,7 @@ pub enum CaretContext {
     },
 }
 
-/// Functions with English help. Common ones come first, shortest name first.
+/// All functions, with English help text. Common functions come first, and shorter names precede longer ones.
 pub static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
     let function = |line: &'static str| {
         let [name, parameters, result, _, _, kinds, traits, xls] = line.split('\t').collect::<Vec<_>>()[..]
@@ -149,7 +149,8 @@ pub fn has_trait(function: &str, fact: FunctionTrait) -> bool {
     BY_NAME.get(function).is_some_and(|function| function.traits.contains(&fact))
 }
 
-/// Returns true if a formula calls a function with a trait. A string literal may be mistaken for a call.
+/// Returns true if a formula calls any function that has the given trait. Text inside a string literal can
+/// cause a false positive.
 pub fn calls_function_with(formula: &str, fact: FunctionTrait) -> bool {
     formula.split_inclusive('(').filter_map(|before| before.strip_suffix('(')).any(|before| {
         let name = before.rsplit(|c: char| !c.is_alphanumeric() && c != '.').next().unwrap_or_default();
@@ -209,7 +210,7 @@ impl Function {
     }
 }
 
-/// Finds the caret context, given the formula up to the caret.
+/// Determines the caret context from the formula text before the caret.
 pub fn context_at_caret(formula: &str) -> Option<CaretContext> {
     let formula_only = formula.strip_prefix('=')?;
     let mut open: Vec<(String, usize)> = Vec::new();
@@ -250,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn function_table_parses() {
+    fn function_table_is_parsed_without_errors() {
         assert_eq!(FUNCTIONS.len(), TABLE.lines().count());
     }
 }

@@ -1,4 +1,4 @@
-//! Keeps a formula's ranges intact if rows or columns move before it is committed.
+//! Keeps a formula's ranges intact if rows or columns move while the formula is being edited.
 
 use std::sync::Arc;
 

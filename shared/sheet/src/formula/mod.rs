@@ -2,8 +2,8 @@
 //! (`=SUM(⟦r0:c0,r1:c1⟧)`), so inserting a row never changes a formula's meaning.
 //!
 //! A stored reference is `⟦row:col⟧` or `⟦row:col,row:col⟧`. An id is prefixed with `$` if it was typed that
-//! way. `*` replaces the row in entire columns and the column in entire rows. A reference to another sheet
-//! starts with that sheet's id and `!`.
+//! way. Whole-column references use `*` for the row, and whole-row references use it for the column. A
+//! reference to another sheet starts with that sheet's id and `!`.
 //!
 //! # Layout
 //!

@@ -1,4 +1,4 @@
-//! References in a formula being edited: their target cells and `$` markers.
+//! Finds the cells referenced by a formula that is being edited, and toggles its `$` markers.
 
 use std::ops::Range;
 
@@ -9,7 +9,7 @@ use super::scan::{FormulaToken, scan_unfinished};
 use crate::grid::address::{AddressPart, Corner, Reference};
 use crate::{CellRange, Sheet, SheetId, Workbook};
 
-/// Number of reference highlight colors. They repeat if there are more references.
+/// Number of colors used to highlight references. Colors are reused if there are more references than colors.
 pub const COLORS: usize = 6;
 
 /// A highlighted reference in formula text.

@@ -26,7 +26,7 @@ pub enum FormulaToken<'a> {
 ///
 /// # Errors
 ///
-/// [`FormulaError::Quote`] if a quote is not closed, [`FormulaError::Character`] for a bracket that is
+/// [`FormulaError::Quote`] if a quote is not closed, or [`FormulaError::Character`] for a bracket that is
 /// reserved for stored references.
 pub fn scan(formula: &str) -> Result<Vec<FormulaToken<'_>>, FormulaError> {
     let mut scan = Scanner { formula, at: 0, text_from: 0, pieces: Vec::new() };
@@ -134,7 +134,8 @@ pub(super) fn quoted_len(text: &str, quote: char) -> Result<usize, FormulaError>
     }
 }
 
-/// Returns the byte length of the leading square-bracketed text, in which `'` escapes a character.
+/// Returns the byte length of the leading text in square brackets. Inside the brackets, `'` is the escape
+/// character.
 pub fn bracketed_len(text: &str) -> Option<usize> {
     let (mut depth, mut letters) = (0, text.strip_prefix('[')?.char_indices());
     loop {

@@ -23,9 +23,9 @@ pub enum StoredToken<'a> {
 pub struct StoredReference<'a> {
     /// The sheet id, for cross-sheet references.
     pub sheet: Option<&'a str>,
-    /// The cell, or one corner.
+    /// The referenced cell, or the first corner of a range.
     pub first: StoredCorner<'a>,
-    /// The other corner.
+    /// The opposite corner, if this is a range.
     pub last: Option<StoredCorner<'a>>,
 }
 
@@ -47,8 +47,8 @@ pub struct StoredPart<'a> {
     pub absolute: bool,
 }
 
-/// Tokenizes a stored formula. Any client may have written it, so invalid parts become broken tokens instead
-/// of errors.
+/// Tokenizes a stored formula. The formula could come from any client, so invalid parts produce `Broken`
+/// tokens instead of errors.
 pub fn tokenize(formula: &str) -> Vec<StoredToken<'_>> {
     let mut pieces = Vec::new();
     let (mut at, mut text_from) = (0, 0);
@@ -113,7 +113,7 @@ impl<'a> StoredReference<'a> {
         Some([self.first.row?.id, self.last.unwrap_or(self.first).row?.id])
     }
 
-    /// Returns whether each of the first and last rows is absolute (`$`).
+    /// Returns two flags indicating whether the first and last rows are absolute (`$`).
     pub(crate) fn absolute_rows(&self) -> [bool; 2] {
         [self.first, self.last.unwrap_or(self.first)].map(|corner| corner.row.is_some_and(|row| row.absolute))
     }

@@ -130,7 +130,7 @@ impl StructuredReference<'_> {
         Some(if first == last { first } else { format!("{first}:{last}") })
     }
 
-    /// Formats the reference with its table name, in user or file syntax.
+    /// Formats the reference with its table name, using either the display syntax or the file syntax.
     pub fn to_qualified_string(&self, table: &str, is_for_file: bool) -> String {
         let items = self.items().into_iter().map(|item| &self.inside[item]);
         let (parts, cols): (Vec<&str>, Vec<&str>) = items.partition(|item| item.starts_with('#'));

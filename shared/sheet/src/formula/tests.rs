@@ -57,7 +57,7 @@ fn formula_tracks_cells_through_insert_delete_and_restore() {
 }
 
 #[test]
-fn formula_tracks_sheet_rename_and_breaks_on_delete() {
+fn reference_survives_sheet_rename_but_breaks_when_sheet_is_deleted() {
     let mut document = sheet();
     let (other, _) = document.add_sheet(Some("Data")).unwrap();
     let formula = stored_form(document.workbook(), "=Data!B2");
@@ -104,7 +104,7 @@ fn malformed_stored_reference_displays_as_error() {
 
 proptest! {
     #[test]
-    fn concatenated_tokens_reproduce_any_input(text in "[=A-D1-9$:!'\"(),+ é.]{0,30}") {
+    fn concatenating_tokens_reproduces_the_original_input(text in "[=A-D1-9$:!'\"(),+ é.]{0,30}") {
         if let Ok(pieces) = scan::scan(&text) {
             let joined: String = pieces.iter().map(|piece| match piece {
                 scan::FormulaToken::Text(text) => *text,
@@ -128,7 +128,7 @@ proptest! {
     }
 
     #[test]
-    fn shifting_is_reversible(row in 10..50usize, col in 5..20usize, rows in -9..9isize, cols in -4..4isize) {
+    fn shifting_references_is_reversible(row in 10..50usize, col in 5..20usize, rows in -9..9isize, cols in -4..4isize) {
         let formula = format!("=SUM({}:$C$3)+1", crate::grid::address::cell_name(row, col));
         let there = shift(&formula, rows, cols).unwrap();
         prop_assert_eq!(shift(&there, -rows, -cols).unwrap(), formula);

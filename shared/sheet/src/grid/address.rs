@@ -38,11 +38,12 @@ pub fn parse_cell(text: &str) -> Option<(usize, usize)> {
 pub struct AddressPart {
     /// Zero-based position.
     pub position: usize,
-    /// True if written with `$`, so it stays fixed when the formula is copied.
+    /// True if the row or column is prefixed with `$`, which keeps it fixed when the formula is copied.
     pub absolute: bool,
 }
 
-/// A cell, or one end of a range. A whole column has no row, and a whole row has no column.
+/// A cell, or one end of a range. Whole-column references omit the row, and whole-row references omit the
+/// column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Corner {
     /// The row.
@@ -54,9 +55,9 @@ pub struct Corner {
 /// A cell or a range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reference {
-    /// The cell, or one corner.
+    /// The referenced cell, or the first corner of a range.
     pub first: Corner,
-    /// The other corner.
+    /// The opposite corner, if this is a range.
     pub last: Option<Corner>,
 }
 
@@ -144,7 +145,8 @@ fn column_position(letters: &[u8]) -> Option<usize> {
     Some(number - 1).filter(|position| *position < SHEET_COLS_MAX)
 }
 
-/// Returns true if `rest` starts at a word boundary: not with a letter, a digit or a function's `(`.
+/// Returns true if `rest` starts at a word boundary, meaning that it does not start with a letter, a digit or
+/// the `(` of a function call.
 fn ends_word(rest: &str) -> bool {
     !rest.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '_' | '.' | '(' | '!' | '$' | '\\'))
 }

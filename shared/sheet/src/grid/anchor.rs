@@ -8,8 +8,9 @@
 //! | `@r3`, `@r3` | the single slot `r3` |
 //! | `r3^-1^r4^r7^c2` | *relative*: slot `r3` while cell `r7:c2` is in slot `r4`, else the row above it |
 //!
-//! A growth mark is the row attribute `<slot>⟨tag⟩/e`: true at the bottom of a range, false at the top. A
-//! range grows by adding a mark instead of moving its endpoint, so all concurrent additions are included.
+//! A growth mark is stored as the row attribute `<slot>⟨tag⟩/e`. Its value is true for the bottom of a range
+//! and false for the top. A range is extended by adding a mark rather than moving its endpoint, so all
+//! concurrent additions are included.
 
 use std::borrow::Cow;
 
@@ -80,8 +81,8 @@ impl Dimension {
         Some(arrangement.rows.row(slot))
     }
 
-    /// Returns the anchors for two positions. For rows, `column` is the id of the range's first column; it is
-    /// empty for whole rows and for columns.
+    /// Returns the anchors for two positions. For row anchors, `column` is the id of the range's first
+    /// column. It is empty for whole-row ranges and for column anchors.
     pub(crate) fn anchors(&self, one: usize, other: usize, column: &str) -> Option<[Cow<'_, str>; 2]> {
         Some(self.anchor_keys(one, other, column)?.map(|key| self.id(key)))
     }
@@ -106,7 +107,7 @@ impl Dimension {
         Some([cell.or_else(|| self.resolve_slot(one.trim_start_matches(SLOT)))?; 2])
     }
 
-    /// Extends a range's endpoints to the growth marks for the tags in `anchor`.
+    /// Extends a range so that it includes the growth marks of every tag in `anchor`.
     pub(crate) fn extend_to_marks(
         &self,
         mut ends: [DimensionKey; 2],

@@ -22,8 +22,8 @@ pub enum Cell {
 }
 
 impl Cell {
-    /// Returns the input that reproduces this content in a cell with the given format. For formulas, see
-    /// [`crate::Workbook::input_text`].
+    /// Returns the text that a user would type to enter this content in a cell with the given format. For
+    /// formulas, see [`crate::Workbook::input_text`].
     pub(crate) fn input_text(&self, format: Option<&str>, locale: &Locale) -> String {
         match self {
             Cell::Number(number) => to_input_text(*number, format, locale),
@@ -76,7 +76,7 @@ impl Cell {
     }
 }
 
-/// Returns true if this format keeps input as text.
+/// Returns true if this number format treats all input as text.
 pub(crate) fn is_text_format(format: Option<&str>) -> bool {
     format.is_some_and(|format| NumberFormat::parse(format).number_kind() == NumberKind::Text)
 }

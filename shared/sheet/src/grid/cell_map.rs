@@ -58,7 +58,7 @@ impl<T> Block<T> {
     }
 }
 
-/// Returns a cell's block key and row bit.
+/// Returns the key of the block that contains a cell, and the bit for the cell's row.
 fn block_and_bit(key: CellKey) -> ((DimensionKey, DimensionKey), u64) {
     ((key.row / ROWS * ROWS, key.col), 1 << (key.row % ROWS))
 }
@@ -100,7 +100,7 @@ impl<T> CellMap<T> {
         self.iter().map(|(key, _)| key)
     }
 
-    /// Returns the row and column counts up to the last non-deleted cell with a value.
+    /// Returns the number of rows and columns needed to cover every value, ignoring deleted cells.
     pub(crate) fn extent(&self, rows: &Dimension, cols: &Dimension) -> (usize, usize) {
         let (mut last_row, mut last_col) = (0, 0);
         for ((first, col), block) in &self.blocks {
@@ -160,7 +160,7 @@ impl<T: Clone> CellMap<T> {
         }
     }
 
-    /// Moves the entries for which `moved` returns a key. No two entries may end up with the same key.
+    /// Moves each entry to the key that `moved` returns for it, if any. The resulting keys must be unique.
     pub(crate) fn rekey(&mut self, moved: impl Fn(CellKey) -> Option<CellKey>) {
         let entries = self.iter().filter_map(|(key, value)| Some((key, moved(key)?, value.clone())));
         let entries: Vec<_> = entries.filter(|(old, new, _)| old != new).collect();

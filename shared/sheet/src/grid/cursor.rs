@@ -1,11 +1,12 @@
-//! Selections as stored in awareness state: by sheet, row and column id.
+//! Selections in the form stored in awareness state, which refers to sheets, rows and columns by id.
 
 use rustidocs_document::users::presence::{CursorCell, SheetCursor};
 
 use crate::{CellKey, Position, Selection, Sheet};
 
 impl Sheet {
-    /// Converts a selection to a shareable cursor. `None` if a corner is outside the sheet.
+    /// Converts a selection to a cursor that can be sent to other users. Returns `None` if a corner is
+    /// outside the sheet.
     pub fn cursor(&self, selection: &Selection) -> Option<SheetCursor> {
         let place = |at: Position| {
             let CellKey { row, col } = self.key_at(at.row, at.col)?;
@@ -15,7 +16,8 @@ impl Sheet {
         Some(SheetCursor { sheet_id: self.id().to_string(), anchor, focus })
     }
 
-    /// Resolves a collaborator's selection. `None` if it is on another sheet or its cells were deleted.
+    /// Resolves a collaborator's selection. Returns `None` if it is on another sheet or its cells were
+    /// deleted.
     pub fn resolve_cursor(&self, cursor: &SheetCursor) -> Option<Selection> {
         if *cursor.sheet_id != **self.id() {
             return None;

@@ -1,4 +1,4 @@
-//! A sheet's rows or columns: their order, including deleted ones that can be restored.
+//! The order of a sheet's rows or columns, including deleted ones that can still be restored.
 //!
 //! Every sheet has the maximum number of rows and columns, but the shared array lists only the leading ones,
 //! in order. The rest are *implied*: every `r<number>` (`c<number>` for columns) not in the array, in numeric
@@ -38,8 +38,8 @@ pub enum Axis {
     Col,
 }
 
-/// Identifies a row or column regardless of position: the number in its id, or a process-local number for a
-/// non-numeric id. Stable for the lifetime of the workbook.
+/// Identifies a row or column regardless of its position. The key is the numeric part of the id, or a
+/// process-local number if the id is not numeric. It is stable for the lifetime of the workbook.
 pub type DimensionKey = u32;
 
 /// Keys at or above this value are assigned to non-numeric ids. There are more numeric keys than a sheet
@@ -51,9 +51,10 @@ const _: () = assert!(SHEET_ROWS_MAX * 16 <= NUMBERS_END as usize && SHEET_COLS_
 /// Attributes of a row or column.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct DimensionProperties {
-    /// Not displayed and not part of any range. Can be restored.
+    /// Whether the row or column is deleted. If so, it is neither displayed nor part of any range, but it can
+    /// be restored.
     pub deleted: bool,
-    /// Not drawn, but still part of ranges.
+    /// Whether the row or column is hidden. Hidden rows and columns are still included in ranges.
     pub hidden: bool,
     /// Height or width in pixels, if set.
     pub size: Option<f64>,
@@ -70,7 +71,8 @@ pub struct Dimension {
     named: HashMap<Arc<str>, DimensionKey>,
     /// Non-default attributes, by key.
     attributes: BTreeMap<DimensionKey, DimensionProperties>,
-    /// Slots that mark the end of the frozen pane. If two users freeze concurrently, the last one wins.
+    /// Slots that mark the end of the frozen pane. If two users freeze panes concurrently, the larger pane
+    /// wins.
     frozen: BTreeSet<DimensionKey>,
     /// Filter definitions; see [`crate::data::filter`].
     filters: BTreeMap<DimensionKey, String>,
@@ -171,8 +173,9 @@ impl Dimension {
         self.order.position(line)
     }
 
-    /// Returns the first and last position between two keys, given in either order. Deleted keys are skipped,
-    /// so a range shrinks when an endpoint is deleted. Returns `None` if nothing remains or a key is unknown.
+    /// Returns the first and last positions of the range between two keys, which can be given in either
+    /// order. Deleted keys are skipped, so a range shrinks when an endpoint is deleted. Returns `None` if the
+    /// whole range is deleted or a key is unknown.
     pub fn span(&self, one: DimensionKey, other: DimensionKey) -> Option<(usize, usize)> {
         self.order.span(one, other)
     }
@@ -404,8 +407,8 @@ impl Dimension {
         self.update_positions();
     }
 
-    /// Applies new shared array entries incrementally. Returns false if a full reread is needed because some
-    /// ids are already known.
+    /// Applies new entries from the shared array incrementally. Returns false if some of the ids already
+    /// exist, in which case the whole array must be reread.
     pub(crate) fn insert(&mut self, entry: usize, ids: &[Arc<str>]) -> bool {
         let fits = |offset: &usize| {
             (self.tail.start..=self.tail.end).contains(offset)
@@ -439,7 +442,7 @@ impl Dimension {
         true
     }
 
-    /// Returns a key's index in the shared array, if known without reading the array.
+    /// Returns a key's index in the shared array, if it can be determined without reading the array.
     pub(crate) fn entry(&self, line: DimensionKey) -> Option<usize> {
         let at = self.placed.iter().position(|lines| lines.contains(&line))?;
         let before: usize = self.placed[..at].iter().map(ExactSizeIterator::len).sum();
@@ -486,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn explicit_rows_precede_all_implied_rows() {
+    fn explicit_rows_precede_all_implicit_rows() {
         let lines = dimension_with(&["r3", "a", "r0", "a", "r03"], &["r1"]);
         let first: Vec<_> = (0..6).map(|position| lines.id(lines.at(position).unwrap())).collect();
         assert_eq!(first, ["r3", "a", "r0", "r03", "r2", "r4"]);
@@ -498,7 +501,7 @@ mod tests {
     }
 
     #[test]
-    fn range_shrinks_until_fully_deleted() {
+    fn range_shrinks_as_its_rows_are_deleted() {
         let lines = dimension_with(&["a", "b", "c", "d", "e"], &["b", "d", "e"]);
         let line = |id| lines.key_for_id(id).unwrap();
         assert_eq!(lines.span(line("b"), line("d")), Some((1, 1)));

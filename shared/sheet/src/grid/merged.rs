@@ -1,4 +1,4 @@
-//! Merged cells: ranges displayed as their first cell.
+//! Merged cells. A merged range is displayed as a single cell with the content of its top-left cell.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +21,8 @@ pub struct Merges {
 }
 
 impl Merges {
-    /// Accepts ranges in any order. If two users concurrently merge overlapping ranges, the first one wins,
-    /// consistently on every replica.
+    /// Builds the set from ranges in any order. If two users concurrently merge overlapping ranges, the range
+    /// that sorts first wins on every replica.
     pub fn new(ranges: impl Iterator<Item = CellRange>) -> Merges {
         let mut sorted: Vec<CellRange> = ranges.filter(|range| range.cells() > 1).collect();
         sorted
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn overlapping_merges_are_discarded() {
+    fn overlapping_merged_ranges_are_discarded() {
         let all = [
             range("D4", "E5"),
             range("B2", "C9"),

@@ -4,8 +4,8 @@
 //!   `cursor`: a selection in the form sent to other users.
 //! - [`cell`]: cell content. [`cell_map`]: per-cell storage. [`merged`]: merged cells.
 //! - [`dimension`]: the rows or columns of a sheet. `order`: their order. [`outline`]: collapsible groups.
-//! - [`sort_log`]: the stored sorts. `permutation`: the resulting row order. `anchor`: the endpoints of
-//!   stored ranges.
+//! - [`sort_log`]: the log of sort operations. `permutation`: the resulting row order. `anchor`: the
+//!   endpoints of stored ranges.
 //! - `move_log`: the recent moves of rows and columns.
 //! - `search`: fast lookups in the row indexes.
 

@@ -17,10 +17,11 @@ pub(crate) const MOVE: &str = "/m";
 /// Maximum number of inserted slots examined at each location.
 const INSERTED_MAX: usize = 16;
 
-/// Moves by key.
+/// The logged row or column moves, indexed by key.
 pub(crate) type MoveLog = BTreeMap<String, Arc<Move>>;
 
-/// A move of adjacent slots. `Slot` is an id in the document, and a key in memory.
+/// An operation that moves a block of adjacent slots. `Slot` is an id when stored in the document, and a key
+/// in memory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Move<Slot: Ord = DimensionKey> {
     /// Lamport timestamp. The oldest moves are evicted first.
@@ -36,7 +37,7 @@ pub(crate) struct Move<Slot: Ord = DimensionKey> {
     /// True if a slot inserted at the original location may belong to the moved block or to the range that
     /// contains it.
     pub(crate) strands: bool,
-    /// True after an undo, which also swaps `from` and `to`.
+    /// Whether the move has been undone. Undoing a move also swaps `from` and `to`.
     pub(crate) is_undone: bool,
 }
 
@@ -59,8 +60,8 @@ impl<Slot: Ord> Move<Slot> {
 }
 
 impl Move {
-    /// Returns the endpoints that the client making the move would have assigned to a range written before
-    /// the move, or `None` if they are unchanged.
+    /// Adjusts the endpoints of a range that predates the move, just as the client that made the move would
+    /// have. Returns `None` if they are unchanged.
     pub(crate) fn reanchor(
         &self,
         lines: &Dimension,
@@ -101,8 +102,8 @@ impl Move {
 }
 
 impl Dimension {
-    /// Returns the logged moves, up to a hard cap. Concurrent edits can push the log past its normal limit,
-    /// but not as far as the cap.
+    /// Returns the logged moves, up to a hard limit. Concurrent edits can grow the log beyond its normal
+    /// size, but not enough to reach the hard limit.
     pub(crate) fn logged_moves(&self) -> impl Iterator<Item = (&String, &Arc<Move>)> {
         self.moves.iter().take(4 * MOVE_LOG_ENTRIES_MAX)
     }

@@ -104,8 +104,8 @@ impl Order {
         (!run.deleted && lines.end <= run.lines.end && first + lines.len() <= self.len()).then_some(first)
     }
 
-    /// Returns the first and last position between two keys, given in either order, or `None` if no key in
-    /// the range is live.
+    /// Returns the first and last positions of the range between two keys, which can be given in either
+    /// order. Returns `None` if the range has no live keys.
     pub fn span(&self, one: DimensionKey, other: DimensionKey) -> Option<(usize, usize)> {
         let (one, other) = (self.run_position(one)?, self.run_position(other)?);
         let (first, last) = (one.min(other), one.max(other));

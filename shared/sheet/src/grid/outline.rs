@@ -30,7 +30,7 @@ pub struct OutlineGroup {
     pub collapsed: bool,
 }
 
-/// The groups of one axis.
+/// The row groups or column groups of a sheet.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Outline {
     /// Each group's first and last key, and whether it is collapsed.
@@ -49,7 +49,7 @@ impl OutlineGroup {
 }
 
 impl Outline {
-    /// Sets a group read from the document. `None` removes it.
+    /// Stores a group that was read from the document. Passing `None` removes the group.
     pub(crate) fn set(&mut self, ends: (DimensionKey, DimensionKey), collapsed: Option<bool>) {
         match collapsed {
             Some(collapsed) => self.stored.insert(ends, collapsed),
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_round_trip_through_levels() {
+    fn groups_are_derived_from_outline_levels() {
         let mut levels = Levels::default();
         levels.change(2..6, |level| level + 1);
         levels.change(4..9, |level| level + 1);

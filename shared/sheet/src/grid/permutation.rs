@@ -31,12 +31,12 @@ impl Permutation {
         look_up(&self.by_row, row)
     }
 
-    /// Returns the slots that hold a displaced row.
+    /// Returns the slots that contain a row that was moved by a sort.
     pub(crate) fn displaced(&self) -> impl ExactSizeIterator<Item = DimensionKey> {
         self.by_slot.iter().map(|(slot, _)| *slot)
     }
 
-    /// Converts runs of slots to the runs of rows in them. Some runs may be empty.
+    /// Maps runs of slots to the corresponding runs of rows. Some of the resulting runs may be empty.
     pub(crate) fn runs(&self, slots: &[Range<DimensionKey>]) -> Vec<Range<DimensionKey>> {
         let mut rows = Vec::with_capacity(slots.len() + self.by_slot.len());
         for run in slots {

@@ -26,7 +26,7 @@ pub struct CellRange {
 }
 
 impl Position {
-    /// Parses an address such as `B12`. `None` if it is not a valid cell.
+    /// Parses an address such as `B12`. Returns `None` if it is not a valid cell address.
     pub fn from_a1(name: &str) -> Option<Position> {
         address::parse_cell(name).map(|(row, col)| Position { row, col })
     }
@@ -37,7 +37,7 @@ impl Position {
     }
 }
 
-/// Converts a reference. Entire rows and columns span the full sheet.
+/// Converts a reference to a range. Whole-row and whole-column references extend to the edges of the sheet.
 impl From<&Reference> for CellRange {
     fn from(reference: &Reference) -> CellRange {
         let (first, last) = (reference.first, reference.last.unwrap_or(reference.first));

@@ -14,7 +14,7 @@ pub struct Selection {
     pub extent: Position,
 }
 
-/// Direction of a move.
+/// The direction in which the selection moves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
     /// Toward the first row.
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn ctrl_arrow_jumps_to_the_edge_of_the_block() {
+    fn ctrl_arrow_jumps_to_the_edge_of_the_data_region() {
         assert_eq!(edge(at(2, 1), Direction::Down), at(5, 1));
         assert_eq!(edge(at(5, 1), Direction::Down), at(9, 1));
         assert_eq!(edge(at(9, 1), Direction::Down), at(99, 1));

@@ -1,8 +1,8 @@
 //! The log of sort operations on a sheet, which every replica replays in the same order. See
 //! `docs/decisions/sort-log.md`.
 //!
-//! Entries are JSON strings in the row attributes. A sort's key is `<client>-<clock>/s`. A *hold*, whose key
-//! ends in `/k`, lists moved or deleted slots that concurrent sorts must skip.
+//! Entries are stored as JSON strings in the row attributes. A sort entry has the key `<client>-<clock>/s`. A
+//! *hold* entry, whose key ends in `/k`, lists moved or deleted slots that concurrent sorts must skip.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,13 +22,13 @@ pub(crate) const HOLD: &str = "/k";
 
 /// The next sort writes a checkpoint when the log has this many entries.
 const CHECKPOINT_ENTRIES: usize = 32;
-/// A checkpoint is also written when replaying the log visits this many rows.
+/// Replay cost at which a checkpoint is written, measured in rows visited.
 const CHECKPOINT_WORK: usize = 1 << 19;
 
 const _: () = assert!(CHECKPOINT_ENTRIES < SORT_LOG_ENTRIES_MAX && CHECKPOINT_WORK < SORT_LOG_WORK_MAX);
 
-/// A log entry: either a sort, or a hold that excludes slots from concurrent sorts. `Row` is an id in the
-/// document, and a key in memory.
+/// A log entry, which either records a sort or excludes slots from concurrent sorts (a *hold*). `Row` is an
+/// id when stored in the document, and a key in memory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LogEntry<Row = DimensionKey> {
@@ -42,8 +42,8 @@ pub(crate) struct LogEntry<Row = DimensionKey> {
     pub(crate) slots: Vec<Row>,
     /// The rows to place in `slots`.
     pub(crate) rows: Vec<Row>,
-    /// Ids of the columns that use a different order of stored rows, along with that order. An empty row list
-    /// stands for `slots`.
+    /// Columns whose stored rows are ordered differently, as pairs of column ids and row order. An empty row
+    /// list means that the order is the same as `slots`.
     pub(crate) columns: Vec<(Vec<String>, Vec<Row>)>,
 }
 
@@ -109,7 +109,7 @@ impl SortLog {
         (self.replayed, self.is_stale) = (plan, false);
     }
 
-    /// Hashes the keys of the sorts.
+    /// Hashes the keys of the sort entries in the log.
     pub(crate) fn hash_sorts(&self, hasher: &mut impl Hasher) {
         self.sorts().iter().for_each(|(key, _)| key.hash(hasher));
     }
@@ -138,7 +138,7 @@ impl SortLog {
         groups.into_iter().map(|((_, list), ids)| (ids, list))
     }
 
-    /// Returns the number of rows that replaying a sort would visit now.
+    /// Returns the cost of replaying a sort in the current state, measured in rows visited.
     fn cost(&self, sort: &LogEntry) -> usize {
         let lists = sort.columns.iter().map(|(_, rows)| rows).chain([&sort.slots, &sort.rows]);
         let listed = lists.map(Vec::len).max().unwrap_or(0);
@@ -222,7 +222,7 @@ impl SortLog {
         })
     }
 
-    /// Returns false if a replay would skip this sort as too expensive.
+    /// Returns false if this sort is so expensive that it would be skipped during replay.
     pub(crate) fn is_within_budget(&self, checkpoint: Option<&LogEntry>, sort: &LogEntry) -> bool {
         checkpoint.map_or(self.work, |it| self.cost(it)) + self.cost(sort) <= SORT_LOG_WORK_MAX
     }

@@ -72,10 +72,10 @@ pub const USUAL_SIZE: u16 = 22;
 /// Width of one indent level, in pixels.
 pub const INDENT_PIXELS: f64 = 12.0;
 
-/// Maximum link target size, in bytes. Leaves room for the rest of the style.
+/// Maximum size of a link target, in bytes. The limit leaves room for the other style properties.
 const LINK_BYTES_MAX: usize = STYLE_BYTES_MAX - 400;
 
-/// Converts user input such as `example.org` to a link target. `None` if it is not a link.
+/// Converts user input such as `example.org` to a link target. Returns `None` if the input is not a link.
 pub fn parse_link(typed: &str) -> Option<String> {
     let typed = typed.trim();
     let host = typed.split('/').next().unwrap_or_default();
@@ -87,8 +87,8 @@ pub fn parse_link(typed: &str) -> Option<String> {
     Some(format!("{scheme}{typed}")).filter(|target| is_link(target))
 }
 
-/// Returns true for an allowed link target: a web URL, an email address, or `#` and a workbook location.
-/// Other schemes could launch programs.
+/// Returns true if the link target is allowed: a web URL, an email address, or `#` followed by a location in
+/// the workbook. Other URL schemes are rejected because they could launch programs.
 pub fn is_link(target: &str) -> bool {
     let starts = |start: &str| target.get(..start.len()).is_some_and(|it| it.eq_ignore_ascii_case(start));
     ["https://", "http://", "mailto:", "#"].into_iter().any(starts)
@@ -96,7 +96,7 @@ pub fn is_link(target: &str) -> bool {
         && !target.contains(char::is_control)
 }
 
-/// Parses a `#rrggbb` color. Documents may contain arbitrary text here.
+/// Parses a `#rrggbb` color. The input comes from a document, so it may be arbitrary text.
 pub fn rgb(color: &str) -> Option<[u8; 3]> {
     let digits =
         color.strip_prefix('#').filter(|it| it.len() == 6 && it.bytes().all(|c| c.is_ascii_hexdigit()))?;
@@ -167,7 +167,7 @@ pub struct Border {
     pub color: Option<String>,
 }
 
-/// Border line style, named as in office file formats.
+/// The line style of a border. The names match those used in office file formats.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum BorderLine {
@@ -198,7 +198,7 @@ impl Style {
         f64::from(self.size.unwrap_or(USUAL_SIZE).clamp(2, 400)) / f64::from(USUAL_SIZE)
     }
 
-    /// Returns the font name, if it is a simple name.
+    /// Returns the font name, provided that it is short and contains no special characters.
     pub fn family(&self) -> Option<&str> {
         self.font
             .as_deref()

@@ -160,11 +160,12 @@ pub type SharedRangeValues = Arc<RangeValues>;
 /// Value summaries by rule range.
 pub type ValuesByRange = Vec<(CellRange, SharedRangeValues)>;
 
-/// Cached value summaries, tagged with their calculation number. Invalidated when a cell changes.
+/// Cached value summaries, tagged with the number of the calculation that they are based on. The cache is
+/// invalidated when a cell changes.
 #[derive(Debug, Default)]
 pub struct RangeValuesCache(Mutex<Option<(u64, ValuesByRange)>>);
 
-/// A rule with its corner keys, as held by the workbook.
+/// A rule as stored in the workbook, together with the cell keys of its range's corners.
 #[derive(Debug, Clone)]
 pub(crate) struct AnchoredRule {
     pub(crate) corners: (CellKey, CellKey),
@@ -207,7 +208,7 @@ impl Test {
 }
 
 impl Operand {
-    /// Parses a value as cell input.
+    /// Parses a value as if it had been typed into a cell.
     pub fn from_input(text: &str, context: &InputContext) -> Operand {
         match CellInput::parse(text, context) {
             CellInput::Number(number, _) => Operand::Number(number),
@@ -217,7 +218,8 @@ impl Operand {
 }
 
 impl Rule {
-    /// Builds a rule from user input. `None` if a value is missing or a comparison lacks a number.
+    /// Builds a rule from user input. Returns `None` if a value is missing or a numeric comparison is not
+    /// given a number.
     pub fn from_input(test: Test, values: &[&str], style: Style, context: &InputContext) -> Option<Rule> {
         let values = values.iter().take(test.operand_count()).map(|text| match test {
             Test::Contains => Operand::Text((*text).to_owned()),
@@ -273,7 +275,7 @@ impl Rule {
             && self.values.iter().all(is_usable)
     }
 
-    /// Returns true if a number meets the condition. Numbers are compared to 15 digits.
+    /// Returns true if a number meets the condition. Numbers are compared with 15 digits of precision.
     pub fn matches_number(&self, number: f64) -> bool {
         let to = |value: &Operand| match value {
             Operand::Number(other) if format::format_computed(*other) == format::format_computed(number) => {
@@ -442,7 +444,7 @@ impl StoredRule {
     }
 }
 
-/// Prefix of an offset from the range's first cell, used instead of an id in a rule's formula.
+/// Prefix that marks an offset from the range's first cell. Rule formulas use such offsets in place of ids.
 const OFFSET: char = '~';
 
 /// Converts the stored formula of a range's first cell to the form used in rules. Rows without `$`, and the

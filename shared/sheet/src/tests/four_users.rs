@@ -35,12 +35,12 @@ enum UserAction {
     RemoveRule(Index),
     ChangeChart(Index, Box<ChartChange>),
     DeleteChart(Index),
-    /// Hides some rows below the first row of a range.
+    /// Hides some of the rows below the first row of a range.
     Filter(CellRange, Vec<bool>),
     Undelete(Axis),
     MoveSheet(usize),
     CopyAndPaste(CellRange, Position),
-    /// Pastes cut cells into the sheet at this index.
+    /// Cuts cells and pastes them into the sheet at this index.
     CutAndPaste(CellRange, Position, Index),
     Undo,
     Redo,
@@ -56,7 +56,7 @@ enum Step {
     Sync(usize, usize),
 }
 
-/// Returns a row, sometimes near or past the end of a new sheet's shared array.
+/// Generates a row index, which is sometimes near or past the end of a new sheet's shared array.
 fn row() -> impl Strategy<Value = usize> {
     prop_oneof![4 => 0..8usize, 1 => 96..112usize]
 }
@@ -229,7 +229,7 @@ fn round() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 80)
 }
 
-/// The n-th of these ids.
+/// Returns the nth id in the list.
 fn nth<T: ToString>(ids: impl Iterator<Item = T>, which: Index) -> Option<String> {
     let ids: Vec<String> = ids.map(|id| id.to_string()).collect();
     (!ids.is_empty()).then(|| which.get(&ids).clone())
@@ -316,7 +316,7 @@ fn contents(document: &SheetDocument) -> Contents {
     contents
 }
 
-/// Returns the keys whose contents differ, in sheets present in both documents.
+/// Returns the keys whose contents differ. Only sheets that exist in both documents are compared.
 fn differing_keys<'c>(one: &'c Contents, other: &'c Contents) -> impl Iterator<Item = &'c (SheetId, String)> {
     let has = |contents: &Contents, sheet: &SheetId| contents.contains_key(&(sheet.clone(), String::new()));
     let changed = one.iter().filter(move |(key, text)| other.get(*key) != Some(*text)).map(|(key, _)| key);
@@ -330,7 +330,7 @@ enum Writer {
     Person(usize),
     /// A user on another replica.
     Elsewhere,
-    /// Restored by undo, so the author could be anyone.
+    /// The entry was restored by an undo, so its author is unknown.
     Unknown,
 }
 
@@ -501,7 +501,7 @@ proptest! {
 proptest! {
     #![proptest_config(ProptestConfig { cases: cases(20, 1_000), ..config(4) })]
     #[test]
-    fn single_editor_causes_no_conflicts(acts in prop::collection::vec((any::<Index>(), user_action()), 30)) {
+    fn edits_by_a_single_user_cause_no_conflicts(acts in prop::collection::vec((any::<Index>(), user_action()), 30)) {
         let [mut ana, mut ben] = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         for (sheet, act) in &acts {
             if let Ok(edit) = perform(&mut ana, *sheet, act) {

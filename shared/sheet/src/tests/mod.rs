@@ -29,7 +29,7 @@ pub(super) fn range(first_row: usize, first_col: usize, last_row: usize, last_co
     CellRange { first_row, first_col, last_row, last_col }
 }
 
-/// Delivers an edit in many small chunks, as for a large edit. Returns the resulting conflicts.
+/// Delivers an edit in many small chunks, the way a large edit is sent. Returns the resulting conflicts.
 pub(super) fn deliver(edit: &SheetEdit, to: &mut SheetDocument) -> Vec<conflict::Conflict> {
     let cut =
         |update: &Vec<u8>| UpdateChunks::new(update.clone().into(), UpdateLimits::DOCUMENT, 300).unwrap();
@@ -37,7 +37,8 @@ pub(super) fn deliver(edit: &SheetEdit, to: &mut SheetDocument) -> Vec<conflict:
     to.conflicts(&Locale::default()).conflicts
 }
 
-/// Number of rows or columns whose order is compared. Exceeds the length of a new sheet's shared array.
+/// Number of rows or columns to check when comparing their order. This is more than the length of a new
+/// sheet's shared array.
 const SEEN: usize = 260;
 
 /// Returns the input text of each cell in a range of the first sheet.
@@ -113,7 +114,7 @@ pub(super) fn sync_all(all: &mut [SheetDocument]) {
 }
 
 #[test]
-fn remote_input_is_reported_as_changed_cells() {
+fn remote_edit_reports_which_cells_changed() {
     let mut all = new_replicas(2);
     let edit = all[0]
         .type_all(FIRST_SHEET, &[(at(0, 0), "12"), (at(1, 0), "50%"), (at(2, 1), "=SUM(A1:A2)")])
@@ -135,7 +136,7 @@ fn remote_input_is_reported_as_changed_cells() {
 }
 
 #[test]
-fn concurrent_creation_yields_one_sheet() {
+fn creating_a_spreadsheet_concurrently_yields_a_single_sheet() {
     let mut all = new_replicas(2);
     all[0].type_into(FIRST_SHEET, at(0, 0), "ana").unwrap();
     all[1].type_into(FIRST_SHEET, at(0, 1), "ben").unwrap();
@@ -161,7 +162,7 @@ fn stored_rows(document: &SheetDocument) -> usize {
 }
 
 #[test]
-fn full_grid_is_usable_and_only_filled_cells_are_stored() {
+fn entire_grid_is_usable_but_only_nonempty_cells_are_stored() {
     let mut all = new_replicas(2);
     let empty = stored_rows(&all[0]);
     let (row, col) = (shared::limits::SHEET_ROWS_MAX - 1, shared::limits::SHEET_COLS_MAX - 1);
@@ -184,7 +185,7 @@ fn full_grid_is_usable_and_only_filled_cells_are_stored() {
 }
 
 #[test]
-fn concurrent_inserts_into_implied_rows_keep_their_positions() {
+fn concurrent_inserts_between_implicit_rows_keep_their_positions() {
     let mut all = new_replicas(2);
     let rows: Vec<(Position, String)> = (0..400).map(|row| (at(row, 0), row.to_string())).collect();
     let rows: Vec<(Position, &str)> = rows.iter().map(|(at, text)| (*at, &text[..])).collect();
@@ -204,7 +205,7 @@ fn concurrent_inserts_into_implied_rows_keep_their_positions() {
 }
 
 #[test]
-fn rows_appended_by_older_clients_match_implied_rows() {
+fn rows_appended_by_older_clients_line_up_with_implicit_rows() {
     let mut all = new_replicas(2);
     all[0].type_into(FIRST_SHEET, at(110, 0), "new").unwrap();
     all[1].type_into(FIRST_SHEET, at(90, 0), "old").unwrap();
@@ -289,7 +290,7 @@ fn deleting_and_hiding_produce_small_updates() {
 }
 
 #[test]
-fn concurrent_moves_do_not_duplicate_row() {
+fn concurrent_moves_do_not_duplicate_a_row() {
     let mut all = new_replicas(3);
     all[0].type_into(FIRST_SHEET, at(5, 0), "moved").unwrap();
     sync_all(&mut all);

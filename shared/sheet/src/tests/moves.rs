@@ -23,7 +23,8 @@ fn resolve(user: &mut SheetDocument, keep: ConflictSide) {
     user.resolve_conflicts(&Vec::from_iter(ids), keep).unwrap();
 }
 
-/// Returns every move of up to two of the first six rows or columns, as position, count and destination.
+/// Returns every possible way to move one or two rows or columns within the first six. Each move consists of
+/// a position, a count and a destination.
 fn all_moves() -> impl Iterator<Item = (usize, usize, usize)> {
     let moves = (0..5).flat_map(|at| (1..3).flat_map(move |count| (0..7).map(move |to| (at, count, to))));
     moves.filter(|(at, count, to)| !(*at..=at + count).contains(to))

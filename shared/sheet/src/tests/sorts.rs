@@ -1,9 +1,9 @@
-//! Tests the sort log and growing ranges. Random pairs of commands are tested in the editor crate.
+//! Tests the sort log and range expansion. Random pairs of commands are tested in the editor crate.
 
 use super::*;
 use crate::style::rules::{Operand, Rule, Test};
 
-/// Returns two users who share these tab-separated rows.
+/// Returns two users who share a spreadsheet filled with these tab-separated rows.
 pub(super) fn users_with(rows: &str) -> Vec<SheetDocument> {
     let mut all = new_replicas(2);
     let rows = rows.lines().enumerate();
@@ -99,7 +99,7 @@ fn checkpoints_limit_the_size_of_the_sort_log() {
 }
 
 #[test]
-fn references_follow_cut_cells_after_a_sort() {
+fn cut_and_paste_updates_references_after_a_sort() {
     let mut all = users_with("3\n1\n2\n=SUM(A1:A2)+A1+A3");
     sort(&mut all[0], 0, [1, 2, 0]);
     let cut = all[0].cut(FIRST_SHEET, range(0, 0, 1, 0)).unwrap();
@@ -117,7 +117,7 @@ fn table_growth_does_not_extend_rolling_ranges() {
 }
 
 #[test]
-fn untagged_table_grows_under_concurrent_edits() {
+fn table_stored_without_a_tag_expands_when_rows_are_added_concurrently() {
     let mut all = users_with("price\t\t=SUM(A2:A3)\n10\n20");
     let (names, stored) = (all[0].names.clone(), r#"=TABLE(⟦s0!$r0:$c0,$r2:$c0⟧,FALSE,"","")"#);
     all[0]
@@ -132,7 +132,7 @@ fn untagged_table_grows_under_concurrent_edits() {
     assert_eq!(all[1].workbook().table("Old").unwrap().1.range.name(), "A1:A5");
 }
 
-/// Returns two users with a table in A1:B3.
+/// Returns two users who share a spreadsheet with a table in A1:B3.
 fn users_with_table(rows: &str) -> Vec<SheetDocument> {
     let mut all = users_with(rows);
     all[0].create_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap();
@@ -140,7 +140,7 @@ fn users_with_table(rows: &str) -> Vec<SheetDocument> {
 }
 
 #[test]
-fn new_table_formula_excludes_its_own_row() {
+fn new_formula_in_a_table_excludes_its_own_row() {
     let mut all = users_with_table("a\tb\n1\t1\n2\t2");
     all[0]
         .type_all(FIRST_SHEET, &[(at(3, 0), "3"), (at(3, 1), "=COUNTIF(A2:A3,A4)/SUM($A$2:$A$3)")])
@@ -153,7 +153,7 @@ fn new_table_formula_excludes_its_own_row() {
 }
 
 #[test]
-fn formula_ranges_keep_matching_heights() {
+fn ranges_in_a_formula_keep_equal_heights_when_a_table_grows() {
     let mut all =
         users_with_table("a\tb\t\t=SUMPRODUCT(A2:A3,F2:F3)\n1\t1\t\t=SUMPRODUCT(A2:A3,B2:B3)\n2\t2");
     all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
@@ -181,7 +181,7 @@ fn undoing_overlapping_sorts_restores_formulas() {
 }
 
 #[test]
-fn undoing_a_checkpoint_restores_remote_sorts() {
+fn undoing_a_sort_checkpoint_restores_sorts_by_other_users() {
     let mut all = users_with("a\nb\nc");
     (0..32).for_each(|_| _ = sort(&mut all[1], 0, [1, 2, 0]));
     let before = column(&mut all, 0);
@@ -220,7 +220,7 @@ fn rule_formula_survives_sort_and_grows_with_its_table() {
 }
 
 #[test]
-fn sorted_balance_carries_across_empty_rows() {
+fn running_balance_skips_an_empty_row_inserted_after_a_sort() {
     let mut all = users_with("\t100\n3\n1");
     all[0].sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
     all[1].type_all(FIRST_SHEET, &[(at(1, 1), "=B1+A2"), (at(2, 1), "=B2+A3")]).unwrap();

@@ -1,4 +1,4 @@
-//! Tests undo alongside edits from another replica.
+//! Tests how undo interacts with edits from another replica.
 
 use shared::limits::UNDO_STEPS_MAX;
 
@@ -36,7 +36,7 @@ fn with_column(text: &str) -> Vec<SheetDocument> {
     all
 }
 
-/// Actions that write a string to different maps.
+/// Actions that each write a string to a different map.
 const WRITES: [fn(&str) -> SheetAction; 4] = [
     |text| SheetAction::Type(at(0, 0), text.into()),
     |text| SheetAction::Note(at(0, 0), "Eva".into(), text.into()),
@@ -45,7 +45,7 @@ const WRITES: [fn(&str) -> SheetAction; 4] = [
 ];
 
 #[test]
-fn undo_preserves_remote_overwrites_and_deletions() {
+fn undo_preserves_overwrites_and_deletions_by_other_users() {
     for (write, other) in WRITES.into_iter().flat_map(|write| [(write, "=B3"), (write, "")]) {
         let mut all = new_replicas(2);
         act(&mut all, ANA, SheetAction::Type(at(5, 5), "earlier".into()));
@@ -73,7 +73,7 @@ fn undo_restores_old_value_despite_concurrent_write() {
 }
 
 #[test]
-fn undo_and_redo_of_paste_skip_remotely_edited_cell() {
+fn undoing_and_redoing_a_paste_skips_cells_edited_by_other_users() {
     let mut all = with_column("a\nb\nc");
     act(&mut all, BEN, SheetAction::Type(at(1, 0), "Ben".into()));
     assert!(undo(&mut all));
@@ -84,7 +84,7 @@ fn undo_and_redo_of_paste_skip_remotely_edited_cell() {
 }
 
 #[test]
-fn undo_keeps_new_row_with_remote_content() {
+fn undo_keeps_a_new_row_that_another_user_has_edited() {
     let mut all = with_column("a\nb");
     act(&mut all, ANA, SheetAction::Insert(DimensionRange { axis: Axis::Row, at: 1, count: 2 }));
     act(&mut all, BEN, SheetAction::Type(at(2, 0), "Ben".into()));
@@ -93,7 +93,7 @@ fn undo_keeps_new_row_with_remote_content() {
 }
 
 #[test]
-fn undo_keeps_new_sheet_with_remote_content() {
+fn undo_keeps_a_new_sheet_that_another_user_has_edited() {
     let mut all = new_replicas(2);
     let (new, _) = all[ANA].add_sheet(None).unwrap();
     sync_all(&mut all);
@@ -134,7 +134,7 @@ fn sort_is_not_undone_after_overlapping_sort() {
 }
 
 #[test]
-fn move_is_not_undone_if_source_cell_was_filled_remotely() {
+fn move_is_not_undone_if_another_user_filled_the_source_cell() {
     let mut all = with_column("100");
     let cut = all[ANA].cut(FIRST_SHEET, range(0, 0, 0, 0)).unwrap();
     all[ANA].paste(FIRST_SHEET, range(2, 0, 2, 0), &cut).unwrap();

@@ -15,7 +15,8 @@ use shared::protocol::lib0::{write_byte_string, write_number};
 use yrs::updates::decoder::Decode;
 use yrs::{Array, Doc, GetString, Map, ReadTxn, Text, Transact, WriteTxn, XmlFragment};
 
-/// Hostile updates per test, in a regular and a deep run. Eight tests total 20,000 or 100,000.
+/// Number of malicious updates per test, for a regular run and a deep run. The eight tests together apply
+/// 20,000 and 100,000 updates, respectively.
 const UPDATES: (usize, usize) = (2_500, 12_500);
 /// Documents are reset after this many updates to keep them small.
 const UPDATES_A_LIFE: usize = 250;
@@ -242,8 +243,8 @@ fn crafted_block(rng: &mut Rng, out: &mut Vec<u8>, id: &impl Fn(&mut Rng) -> (u6
     }
 }
 
-/// Receivers of one document: a service, a passive peer, and an unguarded client that gets the updates the
-/// service relays.
+/// The peers that receive a document's updates: a service, a passive peer, and a client that applies the
+/// updates relayed by the service without validating them.
 struct Receivers {
     service: Document,
     peer: Document,

@@ -1,4 +1,4 @@
-//! Tests the guard with hostile updates to text documents and spreadsheets.
+//! Tests update validation by applying malicious updates to text documents and spreadsheets.
 
 // This file contains only tests.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

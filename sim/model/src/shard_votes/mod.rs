@@ -38,7 +38,7 @@ pub enum ElectionFault {
     VotesSayNothing,
     /// A primary relies on a voter despite having voted for that voter's successor.
     CountsOnTheDeposed,
-    /// A candidate counts two votes even though one voter has voted for the other's successor.
+    /// A candidate counts the votes of two voters even though one of them has voted to replace the other.
     CountsVotesOfTheDeposed,
     /// A node discards its record of a vote when the election ends, even if the candidate won.
     ForgetsWhoWon,

@@ -77,7 +77,7 @@ pub(super) fn enabled_actions(model: &ShardVotes, state: &ElectionState, actions
     }
 }
 
-/// The elections that a primary can learn about.
+/// Returns the steps in which a primary receives election results through gossip.
 fn gossip_actions(state: &ElectionState, at: usize, actions: &mut Vec<ElectionAction>) {
     let node = &state.nodes[at];
     for (shard, elected) in state.elected.iter().enumerate() {

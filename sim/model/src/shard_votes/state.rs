@@ -45,7 +45,7 @@ pub struct Elections {
 }
 
 impl Elections {
-    /// The newest term that may exist.
+    /// Returns the highest term that the shard may have reached.
     pub fn least_term(&self) -> u8 {
         self.votes.into_iter().fold(self.term, u8::max)
     }
@@ -74,7 +74,7 @@ pub struct InSyncSet {
     pub copies: u8,
 }
 
-/// A vote, as the candidate receives it.
+/// A vote received by a candidate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Vote {
     /// The term of the voter.
@@ -119,7 +119,7 @@ pub struct ElectionState {
     pub nodes: [ModelNode; NODES],
     /// The nodes that were elected, for each shard and epoch, one bit each.
     pub elected: [[u8; EPOCHS_MAX + 1]; SHARDS],
-    /// The nodes in the first shard that lack a saved write, one bit each.
+    /// A bit mask of the nodes in the first shard that are missing a saved write.
     pub lacks: u8,
     /// Number of candidacies so far.
     pub candidacies: u8,
@@ -140,7 +140,8 @@ pub struct ElectionState {
 }
 
 impl ElectionState {
-    /// The initial state: three unelected primaries, each with an in-sync replica.
+    /// Returns the initial state, in which there are three primaries, each with an in-sync replica, and no
+    /// election has been held.
     pub fn initial() -> ElectionState {
         let both = InSyncSet { term: 0, version: 0, copies: 0b11 };
         let node = |at: usize| ModelNode {

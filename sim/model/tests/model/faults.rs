@@ -16,7 +16,7 @@ const TWO: Config = Config { writes: 2, isr_changes: 2, candidacies: 2, ..Config
 const THREE: Config = Config { copies: 3, ..TWO };
 const HISTORIES: Config = Config { restart: RestartPolicy::NewHistory, epochs: 5, ..TWO };
 
-/// One test for each fault.
+/// Generates a test for each fault.
 macro_rules! found {
     ($($name:ident: $fault:ident, $config:expr, $invariant:expr;)*) => {$(
         #[test]

@@ -122,13 +122,13 @@ fn invariants_hold_for_three_node_shard_with_new_histories() {
 }
 
 #[test]
-fn new_history_can_safely_truncate_replicas() {
+fn replica_logs_can_be_safely_truncated_when_a_new_history_starts() {
     let config = Config { crashes: 1, isr_changes: 1, ..HISTORIES }.without(RelaxedRule::HistoryMayCut);
     assert_holds("two copies, a crash, a new history cuts", config, &[goals::FAILOVER]);
 }
 
 #[test]
-fn candidate_can_keep_acknowledging_until_elected() {
+fn candidate_can_keep_acknowledging_writes_until_elected() {
     let config = Config { crashes: 1, ..TWO }.without(RelaxedRule::AcksAsCandidate);
     assert_holds("two copies, a crash, candidates acknowledge", config, &[goals::FAILOVER]);
 }
@@ -166,7 +166,7 @@ mod deep {
     }
 
     #[test]
-    fn invariants_hold_with_a_crash_and_an_empty_restart() {
+    fn invariants_hold_with_a_crash_and_a_restart_without_data() {
         let config = Config { crashes: 2, empties: 1, candidacies: 3, ..TWO };
         assert_holds("deep: two copies, two crashes, one comes back empty", config, &[goals::EMPTY_PRIMARY]);
     }

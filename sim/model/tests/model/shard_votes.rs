@@ -17,7 +17,7 @@ fn invariants_hold_when_voters_are_replaced() {
 }
 
 #[test]
-fn invariants_hold_when_voters_are_replaced_during_leases() {
+fn invariants_hold_when_voters_are_replaced_while_leases_are_active() {
     assert_holds(
         "three shards, two candidacies, leases",
         ShardVotes { changes: 0, lease: true, ..THREE_SHARDS },
@@ -27,12 +27,12 @@ fn invariants_hold_when_voters_are_replaced_during_leases() {
 
 #[test]
 #[cfg(feature = "deep")]
-fn invariants_hold_with_wider_bounds_when_voters_are_replaced() {
+fn invariants_hold_in_a_larger_model_when_voters_are_replaced() {
     let model = ShardVotes { changes: 2, resigns: 1, ..THREE_SHARDS };
     assert_holds("three shards, two candidacies, two changes", model, &[SUCCESSOR_VOTES, AFTER_VAIN_VOTE]);
 }
 
-/// One test for each fault.
+/// Generates a test for each fault.
 macro_rules! found {
     ($($name:ident: $fault:ident, $model:expr, $invariant:expr;)*) => {$(
         #[test]

@@ -85,7 +85,8 @@ fn words(reading: &Option<String>) -> impl Iterator<Item = &str> {
     reading.iter().flat_map(|text| text.split_inclusive('>'))
 }
 
-/// Each reader's copy of the document. `None` if it is unreadable or an edit is still in flight.
+/// Returns each reader's copy of the document, or `None` for a copy that cannot be read or still has an edit
+/// in flight.
 async fn read_all_copies(world: &World, client: &Client) -> Vec<(String, Option<String>)> {
     let mut readings = Vec::new();
     for desk in &world.desks {

@@ -7,7 +7,7 @@ use cluster::node::Node;
 
 use crate::world::World;
 
-/// A node's last observed comparison results.
+/// The most recently observed results of a node's digest comparisons.
 #[derive(Debug, Default)]
 pub(crate) struct DigestChecker {
     checked: u64,
@@ -15,7 +15,7 @@ pub(crate) struct DigestChecker {
 }
 
 impl DigestChecker {
-    /// Reads a node's comparison results.
+    /// Reads the results of a node's digest comparisons.
     pub(crate) fn observe(&mut self, world: &World, name: &str, node: &Node) {
         let digests = &node.replication.digests;
         let now = DigestChecker {

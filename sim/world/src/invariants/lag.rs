@@ -1,4 +1,5 @@
-//! Without faults, every word promptly reaches every desktop app, even if nothing is typed after it.
+//! Checks that, in the absence of faults, every typed word reaches all desktop apps promptly, even if no
+//! further edits follow.
 //!
 //! A lost message is detected when the next message from the same author arrives, so only the loss of an
 //! author's last message can go undetected. This check exercises that case: each author types one word, then
@@ -11,7 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::world::World;
 
-/// Number of rounds. In each, every author types a word.
+/// Number of rounds. Every author types one word per round.
 const ROUNDS: u32 = 40;
 /// Maximum time for a word to reach every app.
 const LAG_MAX: Duration = Duration::from_secs(5);
@@ -54,7 +55,7 @@ fn is_round_visible(world: &World) -> bool {
     })
 }
 
-/// The last word from each running app.
+/// Returns the last word typed in each running app.
 fn last_words(world: &World) -> impl Iterator<Item = String> {
     world.desks.iter().map(|desk| desk.last_word.borrow().clone())
 }

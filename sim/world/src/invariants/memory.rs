@@ -1,7 +1,8 @@
 //! Checks that no process leaks memory once all faults are repaired and all requests are answered. Queues
 //! must be empty, and maps must not contain stale entries.
 //!
-//! A run is too short to hit a multi-megabyte limit, but data leaked on every run would hit it within a day.
+//! A simulation is too short to reach a multi-megabyte limit, but a leak that appears in every run would
+//! reach such a limit within a day.
 
 use std::rc::Rc;
 use std::time::Duration;

@@ -4,10 +4,10 @@
 //!
 //! - [`saved`]: every saved write is on every node of its shard. Nothing is fabricated or duplicated.
 //! - [`convergence`]: all copies of the document are the same.
-//! - [`lag`]: every word promptly reaches every app, even if nothing is typed after it.
+//! - [`lag`]: every typed word reaches all apps promptly, even if no further edits follow.
 //! - [`authors`]: every saved word is in the document, none is fabricated, and each author's words are in
 //!   order.
-//! - [`memory`]: no process leaks data.
+//! - [`memory`]: no process leaks memory.
 //! - [`prefix`]: a shard's logs are byte-identical.
 //! - [`digests`]: replicas have the same data as their primaries.
 //! - [`epochs`]: epochs, votes and recorded in-sync sets never regress.

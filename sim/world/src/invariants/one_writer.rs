@@ -1,5 +1,5 @@
-//! At most one node serves a shard per term, and it stops once another node is observed serving a later term.
-//! No two nodes serve the same slot at the same time.
+//! Checks that at most one node serves a shard in each term, and that the node stops once another is observed
+//! serving a later term. Also checks that no two nodes serve the same slot at the same time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -15,7 +15,7 @@ use crate::world::World;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Reads every key from every node that has it.
+/// Reads each key from all nodes that store it.
 pub(crate) async fn check(world: &Rc<World>) {
     let keys: Vec<Key> = world.oracle.borrow().keys.values().cloned().collect();
     let mut found: Vec<Vec<(String, Value)>> = vec![Vec::new(); keys.len()];
@@ -66,7 +66,8 @@ fn check_key(key: &Key, value: &Value) -> Result<(), String> {
     }
 }
 
-/// Checks a register. It must hold the write `saved`, a later one, or one whose result is unknown.
+/// Checks a register. Its value must come from write number `saved`, a later write, or a write whose outcome
+/// is unknown.
 pub(crate) fn check_register(key: &Key, saved: u64, value: Option<u64>) -> Result<(), String> {
     let is_known = |value: u64| {
         value == saved
@@ -79,7 +80,8 @@ pub(crate) fn check_register(key: &Key, saved: u64, value: Option<u64>) -> Resul
     }
 }
 
-/// Checks a counter. It must include every saved write, and none that was never sent.
+/// Checks a counter. Its value must include every saved increment, and must not include increments that were
+/// never sent.
 fn check_counter(key: &Key, value: Option<u64>) -> Result<(), String> {
     let least = key.saved.len() as u64;
     let most = least + (key.answered.len() + key.unknown.len()) as u64;
@@ -94,8 +96,8 @@ fn entries(value: &Value) -> Option<Vec<u64>> {
     value.elements()?.iter().map(|entry| number(entry.elements()?.get(1)?.elements()?.get(1)?)).collect()
 }
 
-/// Checks a stream. It must have every saved entry exactly once, no unsent entries, and acknowledged entries
-/// in order.
+/// Checks a stream. Every saved entry must appear exactly once, acknowledged entries must be in order, and
+/// there must be no entries that were never sent.
 fn check_stream(key: &Key, value: &Value) -> Result<(), String> {
     let numbers =
         entries(value).ok_or_else(|| format!("{} is not a stream of numbers: {value:?}", key.name))?;

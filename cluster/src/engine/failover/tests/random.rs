@@ -154,7 +154,7 @@ fn voters_notify_replica_that_it_is_in_sync() {
 /// heartbeats that omitted the slots, but not the transfer record, so it did not detect that it still owned
 /// them.
 #[test]
-fn elected_replica_owns_slots_from_a_transfer_it_missed() {
+fn elected_replica_keeps_its_slots_after_missing_a_transfer_record() {
     use Disruption::{Calm, Crash, Force, Move, Silence, Stall};
     let troubles = [
         (1, Stall, 2_769),
@@ -169,8 +169,8 @@ fn elected_replica_owns_slots_from_a_transfer_it_missed() {
     assert_survives(2, 207, &troubles);
 }
 
-/// Unsaved writes were copied to another shard during a slot transfer, and saved there. The old primary was
-/// then lost along with those writes, and the slots stayed in its shard.
+/// Covers the case where a slot transfer copies unsaved writes to the target shard, which saves them. The
+/// source primary then fails and loses those writes, and the slots remain in the source shard.
 #[test]
 fn aborted_transfer_does_not_commit_copied_writes() {
     use Disruption::{Block, Crash, HandOver, Move, Silence, Wipe};

@@ -1,4 +1,4 @@
-//! Single-fault scenarios and how the shard responds.
+//! Tests for how a shard responds to a single fault.
 
 use shared::node_id::NodeId;
 use shared::slot::Slot;
@@ -12,7 +12,7 @@ use crate::engine::tests::network::TIMEOUT_MS;
 use crate::topology::{CopyId, TransferId};
 
 #[test]
-fn elects_replica_within_half_node_timeout_of_failure() {
+fn replica_is_elected_within_two_node_timeouts_of_primary_failure() {
     let mut shards = Shards::new(1, 1);
     shards.save(0, 5);
     let shard = shards.shard(0);
@@ -27,7 +27,7 @@ fn elects_replica_within_half_node_timeout_of_failure() {
 }
 
 #[test]
-fn elects_replica_with_longer_log() {
+fn replica_with_the_longer_log_wins_the_election() {
     for seed in 0..4 {
         let mut shards = Shards::new(2, seed);
         shards.save(0, 5);
@@ -97,7 +97,7 @@ fn wiped_primary_does_not_wipe_its_stale_replica() {
 }
 
 #[test]
-fn rolled_back_primary_is_replaced_by_newer_replica() {
+fn primary_that_was_rolled_back_is_replaced_by_newer_replica() {
     let mut shards = Shards::new(1, 3);
     shards.save(2, 6);
     let shard = shards.shard(2);
@@ -127,7 +127,7 @@ fn wiped_replica_is_not_elected() {
 }
 
 #[test]
-fn writes_survive_after_stalled_replica_leaves_in_sync_set() {
+fn writes_survive_removal_of_stalled_replica_from_in_sync_set() {
     let mut shards = Shards::new(2, 5);
     shards.save(0, 3);
     shards.stall(3, true);
@@ -218,7 +218,7 @@ fn new_voter_reelects_resigned_primary_if_successor_fails() {
 }
 
 #[test]
-fn minority_primary_loses_lease_within_node_timeout() {
+fn primary_in_minority_partition_loses_lease_within_node_timeout() {
     let mut shards = Shards::new(1, 7);
     shards.save(0, 3);
     for other in (1..6).filter(|other| *other != 3) {
@@ -238,7 +238,7 @@ fn minority_primary_loses_lease_within_node_timeout() {
 }
 
 #[test]
-fn primary_hands_over_after_disk_failure() {
+fn primary_hands_over_to_replica_after_disk_failure() {
     let mut shards = Shards::new(1, 9);
     shards.save(0, 5);
     let shard = shards.shard(0);
@@ -271,7 +271,7 @@ fn with_orphaned_primary(migration_barrier: usize) -> Shards {
 }
 
 #[test]
-fn replica_migration_respects_barrier() {
+fn replica_migration_respects_the_migration_barrier() {
     let mut shards = with_orphaned_primary(2);
     shards.run(20 * TIMEOUT_MS);
     assert!(

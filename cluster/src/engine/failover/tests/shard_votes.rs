@@ -60,7 +60,7 @@ fn quorum_excludes_nodes_that_voted_to_replace_the_voter() {
 }
 
 #[test]
-fn primary_ignores_acks_from_a_node_it_voted_out() {
+fn primary_ignores_acks_from_a_node_it_voted_to_replace() {
     let mut shards = Shards::new(1, 22);
     shards.save(0, 3);
     let shard = shards.shard(0);
@@ -166,7 +166,7 @@ fn new_primary_inherits_in_sync_sets_from_its_voters() {
 }
 
 #[test]
-fn only_latest_primary_votes_for_its_shard() {
+fn only_the_latest_primary_can_vote_on_behalf_of_a_shard() {
     let mut shards = Shards::new(1, 17);
     let (shard, old) = (shards.shard(1), shards.network.id(1));
     let engine = &mut shards.network.engines[3];

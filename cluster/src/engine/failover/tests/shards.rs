@@ -24,7 +24,7 @@ struct Disk {
     log: Vec<u32>,
     /// Number of entries that survive a crash.
     synced: usize,
-    /// The primary that this node replicates from, and that primary's term.
+    /// This node's primary and its term.
     link: Option<(usize, Epoch)>,
     /// Entries acknowledged by each replica on its current link.
     acked: BTreeMap<usize, usize>,
@@ -125,7 +125,8 @@ impl Shards {
         self.network.engines[node].topology().me().shard
     }
 
-    /// A shard's highest-term primary, if it is serving. Older ones may still consider themselves primary.
+    /// Returns the shard's primary with the highest term, if it is serving. Nodes elected in earlier terms
+    /// may still be acting as primaries.
     pub(super) fn primary(&self, shard: ShardId) -> Option<usize> {
         let newest = self.elected.keys().filter(|(of, _)| *of == shard).map(|(_, term)| *term).max();
         let serves = |node: &usize| {
@@ -239,7 +240,7 @@ impl Shards {
         self.start(node);
     }
 
-    /// Restarts a node from an old copy of its directory that lacks some synced entries.
+    /// Restarts a node from an old copy of its directory that is missing some synced entries.
     pub(super) fn roll_back(&mut self, node: usize, entries: usize) {
         let disk = &mut self.disks[node];
         disk.log.truncate(disk.log.len().saturating_sub(entries));
@@ -341,7 +342,8 @@ impl Shards {
         self.disks[node].log.extend(streamed);
     }
 
-    /// Sends a replica's acknowledgment, if it still follows the primary it streams from.
+    /// Sends an acknowledgment from a replica, provided that the node it is streaming from is still its
+    /// primary.
     fn acknowledge(&mut self, node: usize) {
         let Some((from, term)) = self.disks[node].link else { return };
         let id = self.network.id(from);

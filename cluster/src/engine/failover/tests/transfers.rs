@@ -21,7 +21,7 @@ pub(super) struct MovingSlots {
     runs: u8,
     /// The last slot update each replica received from its primary on the current link.
     told: BTreeMap<(usize, usize), ShardSlots>,
-    /// Writes to the moving slots, and the shard of each.
+    /// Writes to the migrating slots, each with the shard that received it.
     written: BTreeMap<u32, ShardId>,
     saved: BTreeSet<u32>,
 }
@@ -42,7 +42,7 @@ enum Stage {
     Gives,
     /// The source handed off the slots in this epoch, and is sending the target the missing entries.
     Sends(Epoch),
-    /// The target is caught up once its log is saved up to this entry.
+    /// The target will be caught up once its log has been saved up to the given entry.
     Offers(Epoch, usize),
     Takes,
 }
@@ -96,7 +96,7 @@ impl Shards {
         self.moving.run = Some(ActiveTransfer { id, source, target, starts, stage: Stage::Gives });
     }
 
-    /// Sends a replica its shard's slots.
+    /// Sends the shard's slot state to a replica.
     pub(super) fn send_shard_slots(&mut self, from: usize, node: usize) {
         let Some(now) = self.network.engines[from].shard_slots() else { return };
         if self.moving.told.get(&(from, node)) != Some(&now) {
@@ -207,7 +207,7 @@ impl Shards {
         self.append(target, &missing);
     }
 
-    /// True if no transfer is open, and all nodes agree on the owner of the slots.
+    /// True if no transfer is in progress and all nodes agree on who owns the slots.
     pub(super) fn all_moved(&self) -> bool {
         let owner = |node: usize| {
             let topology = self.network.engines[node].topology();

@@ -118,7 +118,7 @@ fn vote_is_denied_if_any_check_fails() {
 }
 
 #[test]
-fn replacing_live_primary_needs_manual_failover_and_expired_lease() {
+fn replacing_a_live_primary_requires_manual_failover_and_expired_lease() {
     let mut shards = Shards::new(1, 1);
     let request = request(&shards);
     assert!(!grants_vote(&mut shards, CANDIDATE, &request));
@@ -145,7 +145,7 @@ fn restarted_voter_waits_for_earlier_leases_to_expire() {
 }
 
 #[test]
-fn new_voter_waits_out_leases_granted_by_its_predecessor() {
+fn new_voter_waits_for_leases_from_previous_voter_to_expire() {
     for resigned in [None, Some(Epoch(0))] {
         let mut shards = Shards::new(1, 1);
         for successor in [4, VOTER] {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use crate::keyspace::value::packed::{Packed, Position};
 
-/// An iterator over a [`List`](super::List) from a given index.
+/// An iterator over a [`List`](super::List), starting at a given index.
 #[derive(Debug, Clone)]
 pub struct ListIter<'a> {
     /// The ring buffer of nodes, and the index of the next node.

@@ -226,7 +226,7 @@ impl List {
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] on a version mismatch, truncated input or trailing bytes.
+    /// Returns [`DecodeError`] on a version mismatch, truncated input or trailing bytes.
     pub fn decode(bytes: &[u8]) -> Result<List, DecodeError> {
         let mut reader = ValueReader::open(bytes)?;
         let mut list = List::new();

@@ -1,4 +1,4 @@
-//! List tests: comparison with a deque, malformed input, memory usage.
+//! Tests that compare a list against a deque and check malformed input and memory usage.
 
 use std::collections::VecDeque;
 
@@ -17,7 +17,7 @@ enum Step {
     Recode,
 }
 
-/// Element lengths. Large elements fill nodes quickly.
+/// Generates element lengths, including large ones that fill nodes quickly.
 fn length() -> impl Strategy<Value = usize> {
     prop_oneof![3 => 0usize..5, 3 => 900usize..1_100, 1 => 8_000usize..9_000]
 }

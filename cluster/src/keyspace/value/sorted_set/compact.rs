@@ -1,7 +1,7 @@
 //! A small sorted set: members and scores packed in order into one allocation. Lookups are linear.
 //!
-//! Each entry holds the member length combined with the score format, then the score, then the member.
-//! Integer scores are varints; others take eight bytes.
+//! Each entry consists of a header that combines the member length and score format, followed by the score
+//! and the member. Integer scores are stored as varints, and all other scores take eight bytes.
 
 use super::{SortedSetEntry, is_before};
 use crate::keyspace::value::codec::{put_varint, unzigzag, varint_at, zigzag};
@@ -10,7 +10,7 @@ use crate::keyspace::value::heap::{allocation_size, reserve};
 /// Upper limit for exact integer scores. Integer scores up to this value are stored as varints.
 const INTEGER_MAX: f64 = 9_007_199_254_740_992.0;
 
-/// Members and scores in order.
+/// A compact sorted set that stores its members and scores in sorted order.
 #[derive(Debug, Clone, Default)]
 pub(super) struct CompactSortedSet {
     bytes: Vec<u8>,
@@ -51,7 +51,7 @@ impl CompactSortedSet {
         None
     }
 
-    /// Adds a member that is not in the set.
+    /// Adds a member, which must not already be in the set.
     pub(super) fn insert(&mut self, new: SortedSetEntry<'_>) {
         let mut at = 0;
         while let Some((entry, next)) = self.entry(at) {

@@ -73,7 +73,7 @@ pub enum InsertOutcome {
     None,
 }
 
-/// Returns true if `a` comes before `b`.
+/// Returns true if `a` sorts before `b`.
 fn is_before(a: SortedSetEntry<'_>, b: SortedSetEntry<'_>) -> bool {
     match a.score.partial_cmp(&b.score) {
         Some(Ordering::Less) => true,
@@ -275,8 +275,8 @@ impl SortedSet {
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes, NaN, out-of-order entries or a
-    /// duplicate member.
+    /// Returns [`DecodeError`] on a version mismatch, truncated input, trailing bytes, NaN, out-of-order
+    /// entries or a duplicate member.
     pub fn decode(bytes: &[u8]) -> Result<SortedSet, DecodeError> {
         let mut reader = ValueReader::open(bytes)?;
         let count = reader.count(9)?;
@@ -318,7 +318,8 @@ impl IndexedSortedSet {
         Some(SortedSetEntry { member: &scored.member, score: item.score })
     }
 
-    /// Returns the number of members before this one. Members are compared only if scores are equal.
+    /// Returns the number of members that sort before the given member. Member names are compared only when
+    /// scores are equal.
     fn rank(&self, wanted: SortedSetEntry<'_>) -> usize {
         self.order.partition_point(|item| match item.score.partial_cmp(&wanted.score) {
             Some(Ordering::Less) => true,

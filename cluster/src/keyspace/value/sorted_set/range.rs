@@ -3,7 +3,7 @@
 use super::SortedSet;
 use std::ops::Range;
 
-/// Scores between two bounds (ZRANGEBYSCORE and similar commands). Neither bound is NaN.
+/// A score range, as used by ZRANGEBYSCORE and similar commands. Neither bound is NaN.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ScoreRange {
     /// The lower bound.
@@ -30,17 +30,18 @@ impl ScoreRange {
 /// One bound of a [`LexRange`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LexBound<'a> {
-    /// `-`: below every member.
+    /// `-`: sorts before every member.
     Lowest,
-    /// `+`: above every member.
+    /// `+`: sorts after every member.
     Highest,
-    /// `[member`.
+    /// An inclusive bound, written as `[member`.
     Included(&'a [u8]),
-    /// `(member`.
+    /// An exclusive bound, written as `(member`.
     Excluded(&'a [u8]),
 }
 
-/// Members between two bounds, in a sorted set whose scores are all equal (ZRANGEBYLEX and similar commands).
+/// A lexicographic range, as used by ZRANGEBYLEX and similar commands. Assumes that all members have the same
+/// score.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LexRange<'a> {
     /// The lower bound.

@@ -3,8 +3,8 @@
 //! Each inner node stores its children's subtree sizes, so mapping between ranks and items takes a single
 //! descent. The tree does not store members, so the caller supplies a comparison function for searches.
 //!
-//! A leaf holds 63 items in 768 bytes. A tree is about 70% full after random insertions (17 bytes per item)
-//! and 100% full after ascending ones (13 bytes).
+//! A leaf stores 63 items in 768 bytes. A tree is about 70% full after random insertions (17 bytes per item)
+//! and 100% full after insertions in ascending order (13 bytes per item).
 
 use crate::keyspace::value::heap::allocation_size;
 
@@ -12,19 +12,19 @@ use crate::keyspace::value::heap::allocation_size;
 /// size class.
 const LEAF_ITEMS: usize = 63;
 
-/// Children per inner node.
+/// Maximum number of children per inner node.
 const CHILDREN: usize = 32;
 
 /// A tree element: a score and the index of the member's record.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct TreeItem {
-    /// The score, never NaN.
+    /// The score, which is never NaN.
     pub(super) score: f64,
     /// The record index.
     pub(super) record: u32,
 }
 
-/// Items indexed by rank.
+/// A B+ tree of items, indexed by rank.
 #[derive(Debug, Clone)]
 pub(super) struct Tree {
     root: Node,

@@ -14,7 +14,8 @@ use crate::keyspace::value::codec::{
 use crate::keyspace::value::heap::allocation_size;
 use shared::limits::{STREAM_BLOCK_BYTES_MAX, STREAM_BLOCK_ENTRIES_MAX};
 
-/// The entry was deleted (XDEL). It stays in place because the next ID is relative to it.
+/// Marks an entry as deleted (XDEL). The entry stays in the block because the next ID is encoded relative to
+/// it.
 const DELETED: u8 = 1;
 /// The entry has its own field names.
 const OWN_NAMES: u8 = 2;
@@ -27,9 +28,9 @@ pub(super) struct StreamBlock {
     names: usize,
     /// Offset of the first entry. Trimmed entries sit between the header and this offset.
     start: usize,
-    /// Base for the first entry's ID delta.
+    /// The base ID that the first entry's ID delta is relative to.
     base: StreamId,
-    /// ID of the last entry, even if deleted.
+    /// The ID of the last entry, even if that entry has been deleted.
     last: StreamId,
     live: usize,
     deleted: usize,
@@ -115,8 +116,8 @@ impl StreamBlock {
         true
     }
 
-    /// Removes leading entries while `goes` returns true for their IDs. Returns the number removed, excluding
-    /// already deleted ones.
+    /// Removes entries from the front as long as `goes` returns true for their IDs. Returns the number of
+    /// entries removed, not counting entries that were already deleted.
     pub(super) fn trim(&mut self, mut goes: impl FnMut(StreamId) -> bool) -> usize {
         let (mut start, mut base, mut live, mut deleted) = (self.start, self.base, 0, 0);
         for step in self.raw_entries() {

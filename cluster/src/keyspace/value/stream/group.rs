@@ -11,10 +11,12 @@ use crate::keyspace::value::heap::allocation_size;
 /// leaves B-tree nodes half full.
 const PENDING_BYTES: usize = 2 * (2 * size_of::<StreamId>() + size_of::<PendingEntry>());
 
-/// Bytes per consumer, excluding its name: its tree entry plus the root node of its own tree.
+/// Memory used per consumer in bytes, excluding its name. Covers the consumer's entry in the group's tree and
+/// the root node of its own tree.
 const CONSUMER_BYTES: usize = 2 * size_of::<(Arc<[u8]>, Consumer)>() + 192;
 
-/// Bytes per group, excluding its name: its tree entry plus the root nodes of its own trees.
+/// Memory used per group in bytes, excluding its name. Covers the group's entry in the stream's tree and the
+/// root nodes of its own trees.
 const GROUP_BYTES: usize = 2 * size_of::<(Box<[u8]>, ConsumerGroup)>() + 1_536;
 
 /// A consumer group. Each pending entry belongs to exactly one of its consumers.
@@ -22,7 +24,7 @@ const GROUP_BYTES: usize = 2 * size_of::<(Box<[u8]>, ConsumerGroup)>() + 1_536;
 pub struct ConsumerGroup {
     /// The last delivered ID. Entries after it have not been delivered to the group yet.
     pub last_id: StreamId,
-    /// Number of entries ever added up to `last_id`, if known.
+    /// The total number of entries added to the stream up to and including `last_id`, if known.
     pub entries_read: Option<u64>,
     pending: BTreeMap<StreamId, PendingEntry>,
     consumers: BTreeMap<Arc<[u8]>, Consumer>,
@@ -41,7 +43,7 @@ pub struct PendingEntry {
     pub deliveries: u64,
 }
 
-/// A member of a group.
+/// A consumer in a consumer group.
 #[derive(Debug, Clone, Default)]
 pub struct Consumer {
     /// Time of the last read or claim attempt, in Unix milliseconds. Attempts with no other effect are not
@@ -70,12 +72,12 @@ impl ConsumerGroup {
         &self.pending
     }
 
-    /// Returns the consumers, by name.
+    /// Returns the consumers, keyed by name.
     pub fn consumers(&self) -> &BTreeMap<Arc<[u8]>, Consumer> {
         &self.consumers
     }
 
-    /// Sets a consumer's timestamps, creating it if needed. Returns true if it is new.
+    /// Sets a consumer's timestamps, creating the consumer if needed. Returns true if it was created.
     pub fn set_consumer(&mut self, name: &[u8], seen_ms: u64, active_ms: Option<u64>) -> bool {
         if let Some(consumer) = self.consumers.get_mut(name) {
             (consumer.seen_ms, consumer.active_ms) = (seen_ms, active_ms);
@@ -86,8 +88,8 @@ impl ConsumerGroup {
         true
     }
 
-    /// Removes a consumer and its pending entries. Returns their count, or `None` if the consumer does not
-    /// exist.
+    /// Removes a consumer and its pending entries. Returns the number of entries removed, or `None` if the
+    /// consumer does not exist.
     pub fn remove_consumer(&mut self, name: &[u8]) -> Option<usize> {
         let consumer = self.consumers.remove(name)?;
         self.name_bytes -= allocation_size(name.len());
@@ -164,7 +166,7 @@ impl ConsumerGroup {
 }
 
 impl Stream {
-    /// Returns the consumer groups, by name.
+    /// Returns the consumer groups, keyed by name.
     pub fn groups(&self) -> &BTreeMap<Box<[u8]>, ConsumerGroup> {
         &self.groups
     }
@@ -205,7 +207,8 @@ impl Stream {
         Some(self.entries_added.wrapping_sub(read).cast_signed())
     }
 
-    /// Returns the group's `entries_read` after reading `ids`, which follow its `last_id`.
+    /// Returns the value that the group's `entries_read` will have after it reads `ids`, which come after its
+    /// `last_id`.
     pub fn entries_read_after(&self, group: &ConsumerGroup, ids: &[StreamId]) -> Option<u64> {
         let (first_id, mut last_id, mut read) = (self.first_id(), group.last_id, group.entries_read);
         for &id in ids {
@@ -225,8 +228,8 @@ impl Stream {
         !self.is_empty() && self.max_deleted_id != StreamId::MIN && from <= self.max_deleted_id
     }
 
-    /// Returns the number of entries ever added up to `id`. The count can only be determined if `id` is at
-    /// the start or end of the stream.
+    /// Returns the total number of entries added to the stream up to and including `id`. This can only be
+    /// determined if `id` is at the start or end of the stream.
     pub fn added_up_to(&self, id: StreamId) -> Option<u64> {
         if self.entries_added == 0 || id == self.last_id || self.is_empty() && id < self.last_id {
             return Some(self.entries_added);
@@ -273,7 +276,7 @@ fn read_id(reader: &mut ValueReader<'_>) -> Result<StreamId, DecodeError> {
     Ok(StreamId::new(reader.varint()?, reader.varint()?))
 }
 
-/// Appends 0 for `None`, or 1 and the number.
+/// Encodes an optional number as 0 for `None`, or as 1 followed by the number.
 fn put_optional(out: &mut Vec<u8>, number: Option<u64>) {
     out.push(number.is_some().into());
     number.into_iter().for_each(|number| put_varint(out, number));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// An entry ID, written `ms-seq` and ordered by both parts.
+/// An entry ID, written as `ms-seq`. IDs are ordered by timestamp, then by sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct StreamId {
     /// A Unix timestamp in milliseconds, unless the client supplied an explicit ID.
@@ -51,7 +51,8 @@ impl StreamId {
         &buffer[begin..]
     }
 
-    /// Parses `ms-seq`, or `ms` with `missing` as the sequence number.
+    /// Parses an ID of the form `ms-seq` or `ms`. If the sequence number is omitted, it defaults to
+    /// `missing`.
     pub fn parse(bytes: &[u8], missing: u64) -> Option<StreamId> {
         match bytes.iter().position(|byte| *byte == b'-') {
             Some(at) => {
@@ -118,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn next_and_previous_carry_into_milliseconds() {
+    fn next_and_previous_id_cross_millisecond_boundaries() {
         assert_eq!(StreamId::new(1, u64::MAX).next(), Some(StreamId::new(2, 0)));
         assert_eq!(StreamId::new(2, 0).previous(), Some(StreamId::new(1, u64::MAX)));
         assert_eq!((StreamId::MAX.next(), StreamId::MIN.previous()), (None, None));

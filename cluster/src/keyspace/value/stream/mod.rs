@@ -22,7 +22,7 @@ pub use group::{Consumer, ConsumerGroup, PendingEntry};
 pub use id::StreamId;
 use std::collections::{BTreeMap, VecDeque};
 
-/// Entries in ascending ID order.
+/// A stream of entries in ascending ID order.
 #[derive(Debug, Clone, Default)]
 pub struct Stream {
     /// Non-empty blocks in ascending ID order.
@@ -118,7 +118,7 @@ impl Stream {
         if now_ms > self.last_id.ms { Some(StreamId::new(now_ms, 0)) } else { self.last_id.next() }
     }
 
-    /// Appends an entry. Returns false unless its ID exceeds [`Stream::last_id`].
+    /// Appends an entry. Returns false if its ID is not greater than [`Stream::last_id`].
     pub fn append<'f, F>(&mut self, id: StreamId, fields: F) -> bool
     where
         F: ExactSizeIterator<Item = (&'f [u8], &'f [u8])> + Clone,
@@ -160,7 +160,7 @@ impl Stream {
         true
     }
 
-    /// Removes entries from the front and returns the count.
+    /// Removes entries from the front and returns the number removed.
     ///
     /// With `approximate` (`~` in MAXLEN and MINID), removes only whole blocks and at most `limit` entries in
     /// total. A limit of 0 means unlimited.
@@ -255,8 +255,8 @@ impl Stream {
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes, out-of-order or empty blocks,
-    /// or an incorrect count.
+    /// Returns [`DecodeError`] on a version mismatch, truncated input, trailing bytes, out-of-order or empty
+    /// blocks, or an incorrect count.
     pub fn decode(bytes: &[u8]) -> Result<Stream, DecodeError> {
         let mut reader = ValueReader::open(bytes)?;
         let mut stream = Stream {
@@ -338,7 +338,7 @@ impl<'a> Iterator for Range<'a> {
 #[derive(Debug, Clone)]
 pub struct RevRange<'a> {
     blocks: std::collections::vec_deque::Iter<'a, StreamBlock>,
-    /// The current block's remaining entries, in order. Popped from the end.
+    /// The current block's remaining entries, which are stored in order and popped from the end.
     left: Vec<StreamEntry<'a>>,
     start: StreamId,
     end: StreamId,

@@ -117,7 +117,7 @@ proptest! {
     }
 
     #[test]
-    fn flipped_byte_never_panics(at in 0usize..500, to: u8) {
+    fn decoding_with_a_corrupted_byte_never_panics(at in 0usize..500, to: u8) {
         let mut stream = Stream::new();
         for n in 1..40 {
             stream.append(StreamId::new(n, 0), [(&b"u"[..], &b"value"[..])].into_iter());
@@ -185,7 +185,7 @@ fn small_entries_have_low_overhead() {
 }
 
 #[test]
-fn incremental_trimming_keeps_memory_flat() {
+fn memory_usage_stays_stable_with_incremental_trimming() {
     let mut stream = log(1_000);
     let before = stream.memory_bytes();
     for n in 0..50_000u64 {

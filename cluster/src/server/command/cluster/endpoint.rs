@@ -5,8 +5,8 @@ use crate::config::validated::EndpointType;
 use crate::node::Node;
 use crate::topology::{Address, Member};
 
-/// Returns a node's client-facing endpoint. `None` means clients should keep using their current host. A node
-/// with no announced hostname is `?`.
+/// Returns a node's client-facing endpoint. `None` means that clients should keep using their current host.
+/// If a node has not announced a hostname, its hostname is reported as `?`.
 pub(super) fn for_member(member: &Member, preferred: EndpointType) -> Option<String> {
     match preferred {
         EndpointType::Ip => Some(ip(member)),

@@ -17,7 +17,7 @@ use crate::keyspace::slot_table::ORDER_BITS;
 use crate::node::Node;
 use crate::{commit, glob};
 
-/// Approximate number of keys CLUSTERSCAN visits without COUNT.
+/// Approximate number of keys that CLUSTERSCAN visits when COUNT is not specified.
 const SCAN_COUNT_DEFAULT: usize = 10;
 
 /// Default LIMIT for SLOT-STATS ORDERBY.
@@ -103,9 +103,9 @@ impl<'a> ScanOptions<'a> {
 /// `CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]`: iterates over all keys in the
 /// cluster, slot by slot.
 ///
-/// A cursor is `order-{tag}-position`. The tag routes the client to the slot's owner. Key order within a slot
-/// differs per process, so a cursor from another process restarts its slot and no key is missed when a slot
-/// moves.
+/// A cursor has the form `order-{tag}-position`. The tag routes the client to the slot's owner. Key order
+/// within a slot differs between processes, so a cursor issued by another process restarts the scan of that
+/// slot. This ensures that no keys are missed when a slot moves.
 pub(super) fn clusterscan(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
@@ -219,7 +219,7 @@ pub(super) fn stats(
     Ok(())
 }
 
-/// Parses the ORDERBY arguments. Returns the slot limit, and true for ASC.
+/// Parses the ORDERBY arguments. Returns the slot limit and whether the order is ascending.
 fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
     if !args.is(3, "key-count") {
         return Err(CommandError::text("ERR Unrecognized sort metric for ORDERBY."));

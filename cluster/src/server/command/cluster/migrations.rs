@@ -123,13 +123,13 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
     Ok(())
 }
 
-/// `SLOTSYNC version migration source slots`: another primary offers slots. The reply is `OK`, and frames
-/// follow.
+/// `SLOTSYNC version migration source slots`: sent by another primary to start migrating slots to this node.
+/// After the `OK` reply, the connection switches to exchanging frames.
 ///
 /// # Errors
 ///
-/// The version does not match, an argument is malformed, this node is not in a cluster or has no log, or it
-/// cannot accept these slots now.
+/// Fails if the version does not match or an argument is malformed. Also fails if this node is not in a
+/// cluster, has no log, or cannot currently accept these slots.
 pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     if args.int(1)? != VERSION as i64 {

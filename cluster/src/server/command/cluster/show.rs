@@ -15,7 +15,8 @@ use crate::engine::{Engine, LinkId};
 use crate::server::blocked::BlockReason;
 use crate::topology::{Health, Member, describe};
 
-/// Maximum time CLUSTER NODES waits for claims on manually moved slots, in milliseconds.
+/// Maximum time that CLUSTER NODES waits for pending ownership claims on manually migrated slots, in
+/// milliseconds.
 const CLAIMS_MS: u64 = 100;
 
 pub(super) fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {

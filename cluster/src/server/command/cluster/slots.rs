@@ -21,7 +21,7 @@ use crate::slot_migration;
 use crate::topology::TransferId;
 use crate::topology::view::Ownership;
 
-/// Maximum keys in a GETKEYSINSLOT reply. Larger counts are clamped.
+/// Maximum number of keys in a GETKEYSINSLOT reply. Larger counts are clamped.
 const KEYS_ANSWERED_MAX: i64 = i32::MAX as i64;
 
 /// An ADDSLOTS or DELSLOTS operation. All arguments are validated before any slot changes.
@@ -133,7 +133,8 @@ pub(super) fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
     Ok(())
 }
 
-/// Rejects a slot in an active or queued atomic migration, which would delete keys imported individually.
+/// Rejects a slot that is part of an active or queued atomic migration, because that migration would delete
+/// any keys that were imported individually.
 fn check_not_streaming(node: &Node, slot: Slot) -> Result<(), ClusterAdminError> {
     let slots = [slot].into_iter().collect();
     node.slot_migrations

@@ -17,7 +17,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// [`CommandError::Arity`] if there is more than one message.
+/// Returns [`CommandError::Arity`] if more than one message is given.
 pub fn ping(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 2 {
         return Err(CommandError::Arity("ping".into()));
@@ -92,7 +92,7 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// The node has no such database.
+/// Fails if the database does not exist.
 pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.session.select(Database::parse(&args, 1, context.config.databases)?);
     reply.ok();
@@ -103,7 +103,7 @@ pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// # Errors
 ///
-/// The node is not in cluster mode.
+/// Fails if the node is not in cluster mode.
 pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if !context.config.cluster_enabled {
         return Err(CommandError::text("ERR This instance has cluster support disabled"));
@@ -113,7 +113,8 @@ pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-/// `READONLY`, `READWRITE`. Outside a cluster, they take effect after CLIENT CAPA REDIRECT, as in Valkey.
+/// `READONLY`, `READWRITE`. Outside cluster mode, these commands take effect only after CLIENT CAPA REDIRECT,
+/// as in Valkey.
 ///
 /// # Errors
 ///

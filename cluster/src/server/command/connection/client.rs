@@ -18,7 +18,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// Maximum client or library name length, in bytes. Names are visible to other clients.
 const NAME_BYTES_MAX: usize = 1_024;
 
-/// Maximum CLIENT PAUSE in milliseconds (one day).
+/// Maximum CLIENT PAUSE duration, in milliseconds (one day).
 const PAUSE_MS_MAX: i64 = 24 * 3_600 * 1_000;
 
 #[rustfmt::skip]
@@ -52,7 +52,7 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails.
+/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
 pub fn client(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("client", MEMBERS, context, args, reply)
 }
@@ -66,7 +66,8 @@ fn id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
 ///
 /// # Errors
 ///
-/// The name exceeds [`NAME_BYTES_MAX`] bytes, or contains a space or anything but printable ASCII.
+/// Fails if the name is longer than [`NAME_BYTES_MAX`] bytes, or if it contains spaces or characters other
+/// than printable ASCII.
 pub fn validate_name(name: &[u8]) -> Result<String> {
     let allowed = |byte: &u8| (b'!'..=b'~').contains(byte);
     if !name.iter().all(allowed) || name.len() > NAME_BYTES_MAX {
@@ -118,8 +119,8 @@ fn capa(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// `REDIRECT` with the primary's address, if the client supports it and the node is standalone. Applies to
-/// writes, and to reads unless the client sent READONLY.
+/// Returns a `REDIRECT` error with the primary's address if the client supports redirects and the node is
+/// standalone. This applies to writes, and also to reads unless the client has sent READONLY.
 pub fn redirect_to_primary(node: &Node, spec: &CommandSpec, session: &Session) -> Result {
     if session.client.follows_redirects.load(Ordering::Relaxed)
         && node.bus.is_none()

@@ -78,7 +78,7 @@ pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 ///
 /// # Errors
 ///
-/// A filter is unknown or has an invalid value.
+/// Fails if a filter is unknown or has an invalid value.
 pub fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let filter = Filter::parse(context, &args, false)?;
     let clients = context.node.clients.all().into_iter().filter(|client| filter.matches(client));
@@ -92,7 +92,8 @@ pub fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// A filter is unknown or has an invalid value. The first form also fails if no client has the address.
+/// Fails if a filter is unknown or has an invalid value. The first form also fails if no client is connected
+/// from the given address.
 pub fn kill(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let old_form = args.len() == 3;
     let filter = if old_form { Filter::by_address(args.at(2)) } else { Filter::parse(context, &args, true)? };

@@ -8,13 +8,15 @@ use crate::server::command::SessionContext;
 
 /// The subcommands are:
 ///
-/// - `CLIENT PROXY ON|SHARED`: subsequent requests come from one client, or several. Replies with a token.
+/// - `CLIENT PROXY ON|SHARED`: declares that subsequent requests are forwarded for a single client (ON) or
+///   for multiple clients (SHARED). Replies with a token.
 /// - `CLIENT PROXY RESUME`: the forwarding node acknowledges all rejections so far.
 /// - `CLIENT PROXY CLAIM token`: makes WAIT and WAITAOF cover everything written since the token was issued.
 ///
 /// # Errors
 ///
-/// [`CommandError::Syntax`] for any other form. `CLAIM` also fails if the node does not accept the token.
+/// Returns [`CommandError::Syntax`] for any other form. `CLAIM` also fails if the node does not accept the
+/// token.
 pub fn proxy(
     context: &mut SessionContext<'_>,
     args: Args<'_>,

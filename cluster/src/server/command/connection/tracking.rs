@@ -88,7 +88,7 @@ impl<'a> Options<'a> {
         }
     }
 
-    /// Rejects prefixes that exceed the limit, or overlap each other or `old`.
+    /// Rejects prefixes that exceed the limit, overlap each other, or overlap a prefix in `old`.
     fn check_prefixes(&self, old: &[Vec<u8>]) -> Result {
         let is_long = self.prefixes.iter().any(|prefix| prefix.len() > PREFIX_BYTES_MAX);
         if is_long || old.len() + self.prefixes.len() > PREFIXES_MAX {

@@ -43,7 +43,7 @@ fn covers(keys: &KeyMetadata, args: &Args<'_>, index: usize) -> bool {
     index < end && (index - first).is_multiple_of(second.unsigned_abs().max(1) as usize)
 }
 
-/// Access flags for commands that read only with certain options.
+/// Returns the access flags for commands that need read access only when certain options are given.
 fn variable_flags(name: &str, args: &Args<'_>) -> &'static [&'static str] {
     const READS: &[&str] = &["RO", "access"];
     const WRITES: &[&str] = &["OW", "update"];

@@ -1,7 +1,7 @@
 //! Command metadata for clients: flags, categories, tips, keys, arguments, subcommands.
 //!
-//! The metadata lives in `commands.txt`, whose header explains the format. [`access`]: how a request accesses
-//! its keys.
+//! The metadata is defined in `commands.txt`, whose header explains the format. The [`access`] module
+//! determines how a request accesses its keys.
 
 pub mod access;
 
@@ -17,17 +17,17 @@ static FACTS: LazyLock<Vec<CommandMetadata>> =
 pub struct CommandMetadata {
     /// Lowercase name.
     pub name: &'static str,
-    /// Argument count, including the command and subcommand names. A negative value is a minimum.
+    /// Number of arguments, including the command and subcommand names. A negative value indicates a minimum.
     pub arity: i64,
     /// The Redis version that introduced the command.
     pub since: &'static str,
-    /// Flags as in COMMAND.
+    /// The flags reported by COMMAND.
     pub flags: Vec<&'static str>,
     /// Flags for COMMAND DOCS.
     pub doc_flags: Vec<&'static str>,
     /// The Redis version that deprecated the command.
     pub deprecated_since: Option<&'static str>,
-    /// ACL categories, with the `@`.
+    /// ACL categories, including the `@` prefix.
     pub categories: Vec<&'static str>,
     /// Tips for clients and proxies.
     pub tips: Vec<&'static str>,
@@ -39,8 +39,8 @@ pub struct CommandMetadata {
     pub summary: &'static str,
 }
 
-/// A key specification in two steps: where to begin the search, and how to find keys from there. Each step is
-/// a kind followed by its parameters.
+/// A key specification, which describes two steps: where to begin the search, and how to find keys from
+/// there. Each step consists of a type followed by its parameters.
 #[derive(Debug, Default)]
 pub struct KeyMetadata {
     /// Access flags for these keys.
@@ -95,7 +95,8 @@ pub fn find_subcommand(name: &str, args: &Args<'_>) -> Option<(usize, &'static C
     subcommands(name).enumerate().find(|(_, facts)| args.is(1, &facts.name[name.len() + 1..]))
 }
 
-/// Returns true if the request's subcommand (or command, if none) has this COMMAND flag.
+/// Returns true if the request's subcommand has this COMMAND flag. If there is no subcommand, checks the
+/// command instead.
 pub fn has_flag(name: &str, args: &Args<'_>, flag: &str) -> bool {
     let facts = find_subcommand(name, args).map(|(_, facts)| facts).or_else(|| lookup(name));
     facts.is_some_and(|facts| facts.flags.contains(&flag))

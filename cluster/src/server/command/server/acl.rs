@@ -1,4 +1,4 @@
-//! ACL subcommands that inspect users and denials. Those that modify users are in `users`.
+//! ACL subcommands for inspecting users and denied requests. Subcommands that modify users are in `users`.
 
 use rustidocs_runtime::rng;
 
@@ -41,7 +41,7 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails.
+/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
 pub fn acl(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("acl", MEMBERS, context, args, reply)
 }
@@ -89,8 +89,8 @@ fn getuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-/// Writes a map of a selector's rules plus `more` extra fields. `first` writes the fields that precede the
-/// rules.
+/// Writes a selector's rules as a map, where `more` is the number of additional fields. `first` writes the
+/// fields that precede the rules.
 fn write_selector(
     selector: &Selector,
     more: usize,

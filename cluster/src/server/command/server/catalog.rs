@@ -23,7 +23,7 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails.
+/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
 pub fn command(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 1 {
         reply.array(table::all().len());

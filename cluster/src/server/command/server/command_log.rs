@@ -28,7 +28,7 @@ const COMMANDLOG: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails.
+/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
 pub fn slowlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("slowlog", SLOWLOG, context, args, reply)
 }
@@ -37,7 +37,7 @@ pub fn slowlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
 ///
 /// # Errors
 ///
-/// The subcommand or the type is unknown, or the arguments are wrong.
+/// Fails if the subcommand or log type is unknown, or if the arguments are invalid.
 pub fn commandlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("commandlog", COMMANDLOG, context, args, reply)
 }

@@ -21,7 +21,7 @@ fn store(node: &Node) -> Result<&Store> {
 ///
 /// # Errors
 ///
-/// The log is disabled. Disk failures are reported later, in the reply.
+/// Fails if the log is disabled. Disk failures are reported later, in the reply.
 pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let store = store(context.node)?;
     let (node, generation) = (Arc::clone(context.node), store.generation());
@@ -43,7 +43,7 @@ pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
 ///
 /// # Errors
 ///
-/// [`CommandError::Syntax`] for any other argument. Also fails if the log is disabled.
+/// Returns [`CommandError::Syntax`] for any other argument. Also fails if the log is disabled.
 pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 2 || args.len() == 2 && !args.is(1, "schedule") {
         return Err(CommandError::Syntax);
@@ -58,7 +58,7 @@ pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// # Errors
 ///
-/// The log is disabled.
+/// Fails if the log is disabled.
 pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     store(context.node)?;
     context.node.log.request_rewrite();
@@ -70,7 +70,7 @@ pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 ///
 /// # Errors
 ///
-/// The log is disabled.
+/// Fails if the log is disabled.
 pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     store(context.node)?;
     reply.int(context.node.log.last_save_s() as i64);
@@ -81,8 +81,8 @@ pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply
 ///
 /// # Errors
 ///
-/// An option is unknown, or `SAVE` is given with the log disabled. `ABORT` always fails, since a shutdown is
-/// never pending.
+/// Fails if an option is unknown, or `SAVE` is given with the log disabled. `ABORT` always fails, since a
+/// shutdown is never pending.
 pub fn shutdown(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
     if args.len() == 2 && args.is(1, "abort") {
         return Err(CommandError::text("ERR No shutdown in progress."));

@@ -18,7 +18,7 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails.
+/// Fails if the subcommand is unknown, has the wrong number of arguments, or returns an error.
 pub fn hotkeys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("hotkeys", MEMBERS, context, args, reply)
 }

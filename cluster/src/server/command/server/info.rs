@@ -1,4 +1,5 @@
-//! INFO. Every field is a real measurement. Fields that do not apply, such as fork statistics, are omitted.
+//! The INFO command. Every field reports an actual measurement. Fields that do not apply, such as fork
+//! statistics, are omitted.
 
 use std::fmt::Write;
 use std::sync::atomic::Ordering;

@@ -15,7 +15,7 @@ use crate::server::command::subcommand::{self, Subcommand};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Maximum DEBUG SLEEP, in seconds.
+/// Maximum DEBUG SLEEP duration, in seconds.
 const SLEEP_S_MAX: f64 = 3_600.0;
 
 #[rustfmt::skip]
@@ -33,7 +33,7 @@ const DEBUG: &[Subcommand] = &[
     Subcommand { name: "object", arity: 3, handler: object, help: &["OBJECT <key>", "    Show low level info about the <key>."] },
 ];
 
-/// `TIME`: Unix seconds and microseconds.
+/// `TIME`: returns the current Unix time as seconds and microseconds.
 ///
 /// # Errors
 ///
@@ -67,7 +67,7 @@ fn module_list(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -
 ///
 /// # Errors
 ///
-/// The version is not an integer.
+/// Fails if the version is not an integer.
 pub fn lolwut(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.is(1, "version") && args.len() > 2 {
         args.int(2)?;
@@ -86,7 +86,8 @@ pub fn lolwut(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// # Errors
 ///
-/// `enable-debug-command` does not allow this client, or the subcommand is unknown or fails.
+/// Fails if `enable-debug-command` does not allow this client to run DEBUG, or if the subcommand is unknown
+/// or returns an error.
 pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let is_local = context.session.client.peer.ip().to_canonical().is_loopback();
     if !(context.config.debug_for == DebugAccess::All

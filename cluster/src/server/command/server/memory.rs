@@ -23,7 +23,7 @@ const HELP: &[&str] = &[
 ///
 /// # Errors
 ///
-/// The subcommand or its arguments are invalid.
+/// Fails if the subcommand or its arguments are invalid.
 pub fn memory(
     context: &mut KeyContext<'_>,
     args: Args<'_>,

@@ -98,8 +98,8 @@ fn become_replica(node: &Node, source: PrimaryAddress) -> &'static str {
 ///
 /// # Errors
 ///
-/// The version does not match, an argument is malformed, or another node has the replica's ID. Also fails if
-/// this node has no log, is a replica, or cannot currently act as a primary.
+/// Fails if the version does not match, an argument is malformed, or another node is using the replica's ID.
+/// Also fails if this node has no log, is a replica, or cannot currently act as a primary.
 pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.int(1)? != LINK_VERSION as i64 {
         return Err(CommandError::owned(format!(
@@ -212,7 +212,8 @@ pub fn role(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
     Ok(())
 }
 
-/// Returns a replica's primary: from the bus in a cluster, otherwise from REPLICAOF.
+/// Returns this replica's primary, as reported by the cluster bus or, outside cluster mode, as set by
+/// REPLICAOF.
 fn primary(node: &Node, ordered: PrimaryAddress) -> PrimaryAddress {
     node.my_primary().unwrap_or(ordered)
 }
@@ -360,7 +361,8 @@ async fn wait_for(timeout: Option<Duration>) {
 ///
 /// # Errors
 ///
-/// This node is a replica, an argument is invalid, or the role has changed since the writes.
+/// Fails if this node is a replica, an argument is invalid, or the node's role has changed since the writes
+/// were made.
 pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
         return Err(CommandError::text(
@@ -403,16 +405,17 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
     Ok(())
 }
 
-/// `WAITAOF numlocal numreplicas timeout`: blocks until this connection's writes are on disk locally (0 or 1)
-/// and on that many replicas. Triggers an immediate fsync, on replicas too.
+/// `WAITAOF numlocal numreplicas timeout`: blocks until this connection's writes have been persisted on the
+/// requested number of local nodes (0 or 1) and replicas. Triggers an immediate fsync on this node and its
+/// replicas.
 ///
 /// In a cluster, the local node is only counted once all replicas eligible for failover have persisted the
 /// writes, so that a failover cannot lose them.
 ///
 /// # Errors
 ///
-/// This node is a replica, an argument is invalid, or the role has changed since the writes. Also fails if
-/// the log has failed, or `numlocal` is 1 with no log.
+/// Fails if this node is a replica, an argument is invalid, or the node's role has changed since the writes
+/// were made. Also fails if the log has failed, or if `numlocal` is 1 and the log is disabled.
 pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
         return Err(CommandError::text(

@@ -17,7 +17,7 @@ use crate::server::command::SessionContext;
 ///
 /// # Errors
 ///
-/// An option is unknown or its value is missing or invalid.
+/// Fails if an option is unknown or its value is missing or invalid.
 pub fn replconf(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
@@ -69,7 +69,8 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
     Ok(())
 }
 
-/// Returns a point-in-time snapshot. Locks all partitions, releasing each once it is written.
+/// Returns a point-in-time snapshot. Locks all partitions, then unlocks each partition as soon as it has been
+/// written.
 fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> {
     let partitions = if functions_only { 0 } else { PARTITIONS };
     let locked: Vec<_> = (0..partitions).map(|index| node.keyspace.lock(index)).collect();

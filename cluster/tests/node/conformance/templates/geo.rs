@@ -1,4 +1,5 @@
-//! Geo commands. Points stay within Europe, because Redis misses some in large areas near the poles.
+//! Geo commands. All points are within Europe, because Redis misses some points when searching large areas
+//! near the poles.
 
 pub(crate) const TEMPLATES: &str = "
 geoadd @places @place | geoadd @places @place*3 | geoadd @places @place*40 | geoadd @places @place*150 | geoadd @places nx @place*2

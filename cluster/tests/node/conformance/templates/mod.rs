@@ -7,18 +7,18 @@
 //! - `@k`: a key of any type, usually a string. `@o`: a key that is rarely a string.
 //! - `@w`: a value, often a number.
 //! - `@sec @ms @at @atms`: a relative or absolute expiry, in seconds or milliseconds.
-//! - `@q`: a key with a short string `@u`. `@g`: a key with a float.
+//! - `@q`: a key that contains a short string (`@u`). `@g`: a key that contains a float.
 //! - `@wide`, `@nth`, `@much`: a BITFIELD integer's width, offset and value.
-//! - `@a`: a stream with short entries, so `~` trimming depends only on their count.
-//! - `@p`: a stream whose entries are never deleted. Redis keeps deleted entries in place, and its trimming
-//!   and range queries stop at an entry whose id is higher than those of later entries, which XSETID makes
-//!   possible.
+//! - `@a`: a stream with short entries, so that `~` trimming depends only on the number of entries.
+//! - `@p`: a stream whose entries are never deleted. Redis keeps deleted entries in place, and after XSETID
+//!   such an entry can have a higher ID than later entries. Trimming and range queries in Redis then stop at
+//!   that entry.
 //! - `@f`: a field. `@m`: a member. `@v`: a value. `@i`: an index. `@d`: a score.
 //! - `@n`: a count. `@c`: a positive or negative count.
 //! - `@b`: a score bound. `@e`: a member bound. `@r`: an id bound.
 //! - `@id`: a stream id. `@t`: a short timeout.
-//! - `@j`: a stream with groups. `@gr`: a group. `@co`: a consumer. `@new`: the next id. `@old`: a recent
-//!   one.
+//! - `@j`: a stream with consumer groups. `@gr`: a group. `@co`: a consumer. `@new`: the next ID. `@old`: a
+//!   recent ID.
 //! - `@pf`: a HyperLogLog.
 //! - `@places`: a geo key. `@point`: two coordinates. `@place`: two coordinates and a member. `@far`: a
 //!   distance with its unit.
@@ -40,7 +40,7 @@ const MANGLED: u64 = 40;
 /// On average, one in N numbers uses a format that not every parser accepts.
 const ODD: usize = 16;
 
-/// Number formats, and strings that are almost numbers.
+/// Numbers in various formats, and invalid strings that resemble numbers.
 const SPELLINGS: &[&str] = &[
     "",
     " ",
@@ -105,7 +105,7 @@ impl Generator {
         Generator { rng, templates, next_id: 1, deadlines: 0, began_s: now_ms() / 1_000 }
     }
 
-    /// The next command, exactly as in its template.
+    /// Returns the next command without any deliberate errors.
     pub(crate) fn unmangled(&mut self) -> Vec<Vec<u8>> {
         let at = self.below(self.templates.len());
         let template = self.templates[at].clone();
@@ -250,8 +250,8 @@ impl Generator {
         words.push(word.into_bytes());
     }
 
-    /// An expiry after `from` (Unix seconds), in units of 1/`per_second` seconds. Some are in the past or
-    /// invalid.
+    /// Returns an expiry time after `from` (Unix seconds), in units of 1/`per_second` seconds. Occasionally
+    /// returns a past or invalid time instead.
     fn expiry(&mut self, from: u64, per_second: u64) -> String {
         self.deadlines += 1;
         match self.below(30) {

@@ -1,5 +1,5 @@
-//! Leaving a document, and returning to it. A hidden room has no connection, so returning is a reconnect: the
-//! server checks access again and sends the missed edits.
+//! Handles switching away from a document and back to it. A hidden room has no connection, so it reconnects
+//! when the user returns. The server then checks access again and sends the missed edits.
 
 use std::ops::ControlFlow;
 
@@ -9,8 +9,9 @@ use super::{Driver, RoomCommand};
 use crate::session::status::ConnectionStatus;
 
 impl Driver {
-    /// Moves the room to the background. The local copy stays as the user left it, so the next page receives
-    /// later remote edits as new updates and can repair markup that conflicts with offline edits.
+    /// Moves the room to the background and stops updating the local copy. When the document is next opened,
+    /// the page receives later remote edits as new updates and can repair markup that conflicts with offline
+    /// edits.
     pub(super) fn hide(&mut self) {
         self.is_hidden = true;
         self.room.presence.set_away(true);

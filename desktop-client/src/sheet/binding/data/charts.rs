@@ -1,4 +1,4 @@
-//! The current sheet's charts: their widgets over the grid, and user actions.
+//! Displays the current sheet's charts over the grid and handles user actions on them.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -299,7 +299,7 @@ impl Binding {
     }
 }
 
-/// Renders a chart, or returns why it cannot be rendered.
+/// Renders a chart, or returns a message explaining why it cannot be rendered.
 fn render_chart(plot: Result<Plot, PlotError>, is_dark: bool, scale: i32) -> Result<Pixels, String> {
     let drawn = plot.and_then(|plot| Ok((plot.svg(is_dark)?, plot.size)));
     let (svg, size) = drawn.map_err(|why| tr_dynamic(&why.to_string()))?;

@@ -1,4 +1,4 @@
-//! Shows the workbook's conflicts, and resolves them.
+//! Displays and resolves conflicts in the workbook.
 
 use std::rc::Rc;
 

@@ -29,7 +29,7 @@ const LISTED_MAX: usize = 500;
 const LIST_HEIGHT_MAX: i32 = 280;
 
 impl Binding {
-    /// Sets the local user's name, which prefixes their notes.
+    /// Sets the local user's name, which is added to the start of their notes.
     pub(in crate::sheet) fn set_user_name(&self, name: String) {
         self.person.replace(name);
     }
@@ -190,7 +190,7 @@ impl Binding {
         }
     }
 
-    /// Prompts for the selected cells' drop-down items.
+    /// Prompts for the items to show in the drop-down list for the selected cells.
     pub(crate) fn prompt_choices(self: &Rc<Self>) {
         let known = self.active_dropdown();
         let words: gtk::Entry = named(tr("Dropdown options"));

@@ -92,7 +92,7 @@ impl Binding {
         self.run(Operation::Table(operation));
     }
 
-    /// Runs an operation once formulas are calculated, passing the position of `cells` at that time.
+    /// Runs an operation once recalculation has finished, passing it the updated position of `cells`.
     pub(crate) fn run_with_values(
         self: &Rc<Self>,
         cells: Selection,

@@ -1,4 +1,4 @@
-//! Presents the workbook.
+//! Displays the workbook.
 //!
 //! - [`show`]: fills the grid. [`accessibility`]: describes it to screen readers. [`summary`]: the status
 //!   bar.

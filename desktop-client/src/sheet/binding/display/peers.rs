@@ -1,4 +1,4 @@
-//! Publishes the local selection and shows remote ones.
+//! Publishes the local user's selection and displays other users' selections.
 
 use std::rc::Rc;
 

@@ -1,4 +1,4 @@
-//! Summary of the selection for the status bar, or the explanation of a cell's error.
+//! Status bar text that summarizes the selection or explains a cell's error.
 
 use rustidocs_calc::CalcValue;
 use rustidocs_sheet::format;

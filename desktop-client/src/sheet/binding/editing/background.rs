@@ -21,7 +21,7 @@ use tokio::sync::oneshot;
 use crate::i18n::{msgid, tr};
 use crate::sheet::binding::{Binding, BindingEvent};
 
-/// How long the UI blocks on an edit. Short enough not to drop a frame.
+/// How long the UI thread waits for an edit to finish. This is short enough to avoid dropping a frame.
 const TIMEOUT: Duration = Duration::from_millis(8);
 
 pub(crate) const MOVED: &str = msgid("Couldn’t apply your change because the cells have moved. Try again.");
@@ -48,9 +48,9 @@ pub(crate) struct BackgroundJobs {
     /// the time completion is signaled.
     current: RefCell<Option<(u64, Callback)>>,
     begun: Cell<u64>,
-    /// Local edits.
+    /// Local edits that are waiting for the current job to finish.
     waiting: RefCell<VecDeque<(OrderSnapshot, Callback)>>,
-    /// Remote updates.
+    /// Remote updates that are waiting for the current job to finish.
     updates: RefCell<Vec<Bytes>>,
     pub(crate) timeout: Cell<Duration>,
 }
@@ -61,7 +61,7 @@ pub(crate) struct BackgroundJobs {
 pub(crate) struct OrderSnapshot(Vec<(SheetId, Arc<Order>, Arc<Order>)>);
 
 impl OrderSnapshot {
-    /// For edits that do not depend on cell positions.
+    /// A snapshot that matches any order, used for edits that do not depend on cell positions.
     pub(crate) const ANY: OrderSnapshot = OrderSnapshot(Vec::new());
 }
 
@@ -85,7 +85,7 @@ impl BackgroundJobs {
         }
     }
 
-    /// Runs a job on the worker thread, or on the UI thread if there is none.
+    /// Runs a job on the worker thread, falling back to the UI thread if no worker is available.
     pub(crate) fn run(&self, job: Job) {
         if let Err(mpsc::SendError(job)) = self.thread.send(job) {
             job();
@@ -94,7 +94,7 @@ impl BackgroundJobs {
 }
 
 impl Drop for Binding {
-    /// Freeing a large document is slow too.
+    /// Frees the document on the worker thread, because freeing a large document is slow.
     fn drop(&mut self) {
         let document = self.replica.get_mut().close();
         self.background.run(Box::new(move || drop(document)));
@@ -112,7 +112,7 @@ impl Binding {
         OrderSnapshot(self.replica.borrow().workbook().sheet(sheet).map(orders).into_iter().collect())
     }
 
-    /// The current order of every sheet, since formulas can reference any of them.
+    /// Captures the row and column order of every sheet, since formulas can reference any sheet.
     pub(crate) fn full_order_snapshot(&self) -> OrderSnapshot {
         OrderSnapshot(self.replica.borrow().workbook().sheets().iter().map(orders).collect())
     }
@@ -140,7 +140,7 @@ impl Binding {
         }
     }
 
-    /// Like [`Self::when_idle`], but for edits, since the user may lose write permission before the
+    /// Like [`Self::when_idle`], but also checks write permission, which the user may lose before the
     /// background job finishes.
     pub(crate) fn edit_when_idle(
         self: &Rc<Self>,
@@ -250,7 +250,7 @@ impl Binding {
         }
     }
 
-    /// Completes the given job, or the current one, and runs the work queued behind it.
+    /// Completes the given job (the current job by default) and runs any work that was waiting for it.
     fn finish_job(self: &Rc<Self>, number: Option<u64>) {
         let is_meant = |current: &mut (u64, Callback)| number.is_none_or(|number| number == current.0);
         let current = self.background.current.borrow_mut().take_if(is_meant);

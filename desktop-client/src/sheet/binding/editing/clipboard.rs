@@ -42,7 +42,7 @@ impl Binding {
         }
     }
 
-    /// Outlines the cut cells.
+    /// Draws an outline around the cells that were cut.
     pub(crate) fn show_cut(&self) {
         let copied = self.copied.borrow();
         let range = self.with_sheet(|_, sheet| copied.as_ref()?.cut_range(sheet)).flatten();

@@ -78,7 +78,7 @@ impl Binding {
         self.run_as_seen(sheet, operation, None)
     }
 
-    /// Like [`Self::run_now`], for an operation that the user began before the latest edits arrived.
+    /// Like [`Self::run_now`], but for an operation that the user started before the latest edits arrived.
     pub(crate) fn run_as_seen(
         self: &Rc<Self>,
         sheet: &SheetId,
@@ -161,8 +161,8 @@ impl Binding {
         self.show(&edit.changes);
     }
 
-    /// Applies the selection requested by a command, unless the user has changed the selection so that it no
-    /// longer equals `before`.
+    /// Applies the selection requested by a command, provided that the user's selection still equals
+    /// `before`.
     fn select_next(self: &Rc<Self>, sheet: &SheetId, before: Selection, next: Selection) {
         if *self.shown.borrow() == *sheet && self.selection() == before && !self.parts.editor.is_editing() {
             // `Grid::select` would scroll to the last column when entire rows are selected.

@@ -150,7 +150,7 @@ impl Binding {
         self.run_then(sheet, Operation::RenameSheet { name: name.to_owned() }, |_| {});
     }
 
-    /// Makes dates typed without a year default to the current local year.
+    /// Sets the default year for date input to the current year in local time.
     pub(crate) fn set_year(&self) {
         let mut replica = self.replica.borrow_mut();
         let year = glib::DateTime::now_local().ok().map(|now| now.year());

@@ -1,7 +1,9 @@
 //! Turns user input into edits.
 //!
-//! - [`events`]: builds commands. [`commands`]: passes them to the editor. [`background`]: runs slow ones.
-//! - [`typing`]: editing one cell. [`clipboard`]: the clipboard. [`values`]: waits for formula results.
+//! - [`events`]: builds commands. [`commands`]: passes them to the editor. [`background`]: runs slow commands
+//!   on a worker thread.
+//! - [`typing`]: edits a single cell. [`clipboard`]: handles cut, copy and paste. [`values`]: waits for
+//!   formula results.
 
 pub(crate) mod background;
 pub(crate) mod clipboard;

@@ -44,7 +44,7 @@ impl Binding {
         self.show_formula();
     }
 
-    /// Focuses the cell being edited, or else the grid.
+    /// Focuses the cell editor, or the grid if no cell is being edited.
     pub(in crate::sheet) fn focus_typing(&self) {
         if self.parts.editor.is_editing() {
             self.focused_entry().grab_focus_without_selecting();
@@ -107,7 +107,7 @@ impl Binding {
         }
     }
 
-    /// Ends the current edit and flushes all pending edits. This is the last chance before the page closes.
+    /// Ends the current edit and flushes all pending edits just before the page closes.
     pub(in crate::sheet) fn flush_before_close(self: &Rc<Self>) {
         self.end_typing();
         self.wait_until_idle();

@@ -24,7 +24,7 @@ pub(crate) struct Suggestions {
     chosen: usize,
     /// Character offset of the name being typed.
     start: usize,
-    /// The text for which the user dismissed the help.
+    /// The editor text at the time the user dismissed the formula help.
     unwanted: Option<String>,
 }
 

@@ -2,8 +2,8 @@
 
 use crate::i18n::tr;
 
-/// Explains an error such as `#DIV/0!`. `None` if this version does not recognize it. `decimal` is the user's
-/// decimal separator.
+/// Returns an explanation of an error such as `#DIV/0!`, or `None` if the error is not recognized. `decimal`
+/// is the user's decimal separator.
 pub(crate) fn explain_error(error: &str, decimal: char) -> Option<&'static str> {
     Some(match error {
         "#ERROR!" if decimal == ',' => {

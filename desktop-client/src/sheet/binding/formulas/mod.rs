@@ -1,7 +1,7 @@
 //! Formula editing aids.
 //!
-//! - [`pointing`]: inserts references to clicked cells. [`tracking`]: updates them when other users move
-//!   cells.
+//! - [`pointing`]: inserts references to clicked cells. [`tracking`]: updates references when other users
+//!   move cells.
 //! - [`assist`]: highlighting and autocomplete. [`errors`]: explains error values.
 
 pub(crate) mod assist;

@@ -12,7 +12,8 @@ use crate::sheet::binding::Binding;
 use crate::sheet::cell_editor::entry_has_focus;
 use crate::sheet::selection::{Direction, Selection};
 
-/// The last reference inserted by pointing. The next one replaces it, unless the user has typed since.
+/// The last reference inserted in point mode. Selecting another cell replaces this reference, unless the user
+/// has typed something in the meantime.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct PointedReference {
     /// Start and end of the reference in the text, in characters.
@@ -61,7 +62,8 @@ impl Binding {
         }
     }
 
-    /// The character range that the next reference replaces. `None` if the formula does not expect one here.
+    /// Returns the character range that the next reference will replace, or `None` if the formula does not
+    /// expect a reference at the caret.
     fn reference_span(&self) -> Option<(usize, usize)> {
         if !self.parts.editor.is_editing() {
             return None;
@@ -83,7 +85,7 @@ impl Binding {
         if entry_has_focus(bar) { bar } else { self.parts.editor.entry() }
     }
 
-    /// Formats a reference to these cells for the edited cell's formula.
+    /// Formats a reference to the given cells for use in the formula being edited.
     fn reference(&self, at: Selection) -> Option<String> {
         let home = self.target.borrow().as_ref().map(|(sheet, _)| sheet.clone())?;
         self.with_sheet(|workbook, sheet| {

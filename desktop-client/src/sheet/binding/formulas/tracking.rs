@@ -45,8 +45,8 @@ impl Binding {
         })
     }
 
-    /// Returns the selected cells' new position if they moved. The selection follows, so the next keystroke
-    /// edits the cell the user chose.
+    /// Returns the new position of the selected cells if they have moved. The selection moves with them, so
+    /// that the next keystroke edits the intended cell.
     pub(crate) fn moved_selection(&self, before: &AnchoredSelection) -> Option<Selection> {
         let Selection { active, extent } = before.selection;
         let moved = self.with_sheet(|_, sheet| {
@@ -84,7 +84,8 @@ impl Binding {
         }
     }
 
-    /// Updates the references in the formula being edited, unless the user is in the middle of typing one.
+    /// Updates the references in the formula being edited, unless the user is in the middle of typing a
+    /// reference.
     pub(crate) fn follow_formula_if_idle(&self) {
         let is_typing = |layout: &Workbook| {
             let (text, caret) =

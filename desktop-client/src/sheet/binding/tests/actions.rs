@@ -10,7 +10,7 @@ use crate::ui::find_bar::FindEvent;
 use crate::ui::testing::on_display;
 
 #[test]
-fn clear_empties_only_selected_cells() {
+fn clear_action_affects_only_selected_cells() {
     on_display(|| {
         let fixture = SheetFixture::new();
         for cell in ["A1", "B1", "B2", "C1"] {
@@ -151,7 +151,7 @@ fn find_matches_displayed_text_and_wraps_around() {
 }
 
 #[test]
-fn summarizes_selection() {
+fn shows_summary_of_selected_cells() {
     on_display(|| {
         let fixture = SheetFixture::new();
         for (cell, typed) in [("A1", "1"), ("A2", "=2+2"), ("A3", "words")] {
@@ -168,7 +168,7 @@ fn summarizes_selection() {
 }
 
 #[test]
-fn style_toggles_off_when_active_cell_has_it() {
+fn toggle_removes_style_if_active_cell_already_has_it() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "x");
@@ -184,7 +184,7 @@ fn style_toggles_off_when_active_cell_has_it() {
 }
 
 #[test]
-fn explains_cell_errors() {
+fn cell_errors_include_an_explanation() {
     on_display(|| {
         let fixture = SheetFixture::new();
         for (cell, typed, words) in [

@@ -1,4 +1,4 @@
-//! Edits made while another thread holds the document.
+//! Tests for edits made while a background job is using the document.
 
 use std::sync::mpsc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::Selection;
 use crate::ui::testing::{on_display, wait_for};
 
-/// Blocks the worker thread until the sender is dropped, making every later job slow.
+/// Blocks the worker thread until the sender is dropped, to simulate slow jobs.
 fn hold(fixture: &SheetFixture) -> mpsc::SyncSender<()> {
     let (held, gate) = mpsc::sync_channel::<()>(1);
     fixture.binding.background.run(Box::new(move || {
@@ -96,7 +96,7 @@ fn queued_edit_does_not_modify_moved_cells() {
 }
 
 #[test]
-fn closing_the_page_preserves_pending_edits() {
+fn closing_the_spreadsheet_preserves_pending_edits() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         let held = hold(&fixture);

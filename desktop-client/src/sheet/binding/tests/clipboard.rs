@@ -1,4 +1,4 @@
-//! Copy, cut and paste, plus input of amounts, dates and times.
+//! Tests for cut, copy and paste, and for entering amounts, dates and times.
 
 use gtk::prelude::*;
 use relm4::gtk;
@@ -81,7 +81,7 @@ fn cut_cells_are_not_moved_until_pasted() {
 }
 
 #[test]
-fn cells_from_other_apps_paste_with_exact_values() {
+fn cells_pasted_from_other_apps_keep_exact_values() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         // These cells were copied here, but then another app replaces the clipboard.
@@ -108,7 +108,7 @@ fn cells_from_other_apps_paste_with_exact_values() {
 }
 
 #[test]
-fn text_from_other_apps_pastes_as_if_typed() {
+fn text_pasted_from_other_apps_is_parsed_like_typed_input() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.select(range("B2", "C3"));

@@ -11,7 +11,7 @@ use crate::ui::find_bar::FindEvent;
 use crate::ui::testing::on_display;
 
 impl SheetFixture {
-    /// Ana presses a key in the cell editor. Returns true if the key was intercepted.
+    /// Simulates Ana pressing a key in the cell editor. Returns true if the key was intercepted.
     fn press(&self, key: Key, modifiers: ModifierType) -> bool {
         self.binding.intercept_key(key, modifiers)
     }
@@ -56,7 +56,7 @@ fn formula_editor_offers_highlighting_and_completion() {
 }
 
 #[test]
-fn enter_after_tabs_returns_to_starting_column() {
+fn pressing_enter_after_tab_returns_to_the_starting_column() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.select(Selection::cell(at("B2")));

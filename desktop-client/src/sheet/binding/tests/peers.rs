@@ -1,4 +1,4 @@
-//! Sending and drawing users' selections while the sheet changes.
+//! Tests that users' selections are sent and drawn correctly as the sheet changes.
 
 use rustidocs_sheet::Axis;
 use serde_json::{Value, json};
@@ -81,7 +81,7 @@ fn remote_selection_moves_and_disappears_with_its_cells() {
 }
 
 #[test]
-fn visible_cells_stay_in_place_when_rows_change_above() {
+fn visible_cells_stay_in_place_when_rows_above_them_change() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.remote_type_into("A90", "watched");
@@ -100,7 +100,7 @@ fn visible_cells_stay_in_place_when_rows_change_above() {
 }
 
 #[test]
-fn peers_are_drawn_only_on_their_sheet() {
+fn remote_selections_are_drawn_only_on_their_own_sheet() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.binding.set_peers(vec![ben_at("r0", "c0")]);
@@ -130,7 +130,7 @@ fn invalid_remote_selections_are_handled_safely() {
 }
 
 #[test]
-fn undo_reports_preserved_remote_edits() {
+fn undo_keeps_remote_edits_and_notifies_the_user() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "Ana");

@@ -10,7 +10,7 @@ use crate::sheet::tabs::TabEvent;
 use crate::ui::testing::on_display;
 
 #[test]
-fn click_inserts_reference_and_editing_continues() {
+fn clicking_a_cell_inserts_a_reference_without_ending_the_edit() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.type_into("A1", "2");
@@ -34,7 +34,7 @@ fn click_inserts_reference_and_editing_continues() {
 }
 
 #[test]
-fn editor_returns_to_original_cell_after_cross_sheet_reference() {
+fn editor_returns_to_original_cell_after_referencing_another_sheet() {
     on_display(|| {
         let fixture = SheetFixture::new();
         fixture.binding.tab_event(TabEvent::Add);

@@ -1,4 +1,4 @@
-//! Sorting, filters, series, and freezing and moving rows and columns, driven through the UI.
+//! UI tests for sorting, filtering, filling series, and freezing or moving rows and columns.
 
 use rustidocs_editor::TableOperation;
 use rustidocs_editor::table_command::TypedCondition;
@@ -69,7 +69,7 @@ fn collapsing_a_group_applies_to_all_users() {
 }
 
 #[test]
-fn supports_autofill_moving_and_freezing() {
+fn supports_autofill_moving_cells_and_freezing_panes() {
     on_display(|| {
         let fixture = table();
         fixture.type_into("C2", "1");
@@ -93,7 +93,7 @@ fn supports_autofill_moving_and_freezing() {
 }
 
 #[test]
-fn restores_sum_broken_by_concurrent_move() {
+fn sum_broken_by_concurrent_move_can_be_restored() {
     on_display(|| {
         let mut fixture = table();
         fixture.sync_to_ben();

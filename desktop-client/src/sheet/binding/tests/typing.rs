@@ -34,7 +34,7 @@ fn typing_in_a_cell_produces_a_single_edit() {
 }
 
 #[test]
-fn escape_keeps_previous_content() {
+fn pressing_escape_restores_previous_cell_content() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("B2", "kept");
@@ -82,7 +82,7 @@ fn selecting_another_cell_commits_edit() {
 }
 
 #[test]
-fn edit_follows_remotely_moved_cell() {
+fn edit_applies_to_the_same_cell_after_another_user_moves_it() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A3", "old");
@@ -251,7 +251,7 @@ fn formula_cells_show_results_and_error_codes() {
 }
 
 #[test]
-fn rejected_formula_shows_reason_and_stays_open() {
+fn editor_stays_open_and_shows_error_when_formula_is_rejected() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         fixture.type_into("A1", "kept");
@@ -341,7 +341,7 @@ fn undo_reverts_only_local_edits() {
 }
 
 #[test]
-fn distant_cells_are_drawn_when_scrolled_into_view() {
+fn offscreen_cells_are_drawn_when_scrolled_into_view() {
     on_display(|| {
         let mut fixture = SheetFixture::new();
         let all = CellRange::between(Position { row: 0, col: 0 }, Position { row: 99, col: 0 });

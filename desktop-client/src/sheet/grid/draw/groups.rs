@@ -23,7 +23,8 @@ struct Button {
 }
 
 impl Model {
-    /// The buttons on an axis. A collapsed group's button is next to the row or column that follows it.
+    /// Returns the group buttons along an axis. The button for a collapsed group appears next to the first
+    /// row or column after the group.
     fn group_buttons(&self, axis: Axis) -> impl Iterator<Item = Button> {
         let (mut before, mut side_by_side) = (None, 0.0);
         self.marks.groups[usize::from(axis == Axis::Col)].iter().map(move |group| {

@@ -25,11 +25,12 @@ const COMMAND_BYTES_MAX: usize = 200_000;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct ThreadsQuery {
-    /// The `revision` from an earlier response. Threads are omitted if none has changed since.
+    /// The `revision` from an earlier response. The threads are omitted from the response if nothing has
+    /// changed since then.
     known: Option<String>,
     /// Set to false to omit positions, which avoids loading the document.
     places: Option<bool>,
-    /// The caller's display name for comments, if their token has none.
+    /// The caller's display name for comments. Used if the token does not include a name.
     name: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! `/documents/{id}/conflicts`: values that concurrent edits replaced or deleted.
+//! `/documents/{id}/conflicts`: values that were overwritten or deleted by concurrent edits.
 
 use axum::extract::Query;
 use axum::response::Response;
@@ -23,7 +23,7 @@ struct ListQuery {
     locale: Option<String>,
 }
 
-/// Lists the unresolved conflicts. The command `resolve_conflicts` resolves them.
+/// Lists the unresolved conflicts. Use the `resolve_conflicts` command to resolve them.
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
     params(DocumentPath, ListQuery),
     responses((status = 200, description = "The list of conflicts.", body = Conflicts)))]

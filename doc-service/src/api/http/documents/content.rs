@@ -130,7 +130,8 @@ struct WriteContentQuery {
 #[derive(Debug, IntoParams)]
 #[into_params(parameter_in = Header)]
 pub(crate) struct WriteConditions<'h> {
-    /// The `ETag` from an earlier response. Any edit since then makes the request fail with 412.
+    /// The `ETag` from an earlier response. The request fails with 412 if the document has been edited since
+    /// then.
     #[param(rename = "If-Match", nullable = false)]
     if_match: Option<&'h str>,
     /// Any string. Requests repeated with the same key are applied only once.
@@ -408,8 +409,8 @@ fn write_content(parts: &Parts, body: bytes::Bytes) -> ParsedTask {
     Ok((ApiTask::Write(WriteOp::Content(content_type(&parts.headers)?, body, sheet)), locale))
 }
 
-/// `curl -d` labels every body as a form, so parse JSON regardless of content type. `origin::guard` blocks
-/// cross-origin requests.
+/// Parses the body as JSON regardless of its content type, because `curl -d` labels every body as form data.
+/// `origin::guard` blocks cross-origin requests.
 fn write_json(parts: &Parts, body: &[u8], write: impl FnOnce(Value) -> WriteOp) -> ParsedTask {
     let WriteQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
     let json = serde_json::from_slice(body)

@@ -1,5 +1,5 @@
-//! `/documents/{id}/events`: server-sent events, or the same JSON over a WebSocket that also accepts
-//! commands.
+//! `/documents/{id}/events`: streams JSON events, either as server-sent events or over a WebSocket. The
+//! WebSocket also accepts commands.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -45,7 +45,8 @@ const IDLE_AFTER: Duration = Duration::from_secs(60);
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct EventsQuery {
-    /// The token, for browsers: neither `EventSource` nor `WebSocket` can send headers.
+    /// The access token. Browsers pass it here because neither `EventSource` nor `WebSocket` can send custom
+    /// headers.
     token: Option<String>,
     /// Same as the `Last-Event-ID` header, which takes precedence.
     last_event_id: Option<String>,
@@ -64,14 +65,14 @@ struct CommandMessage {
     idempotency_key: Option<String>,
 }
 
-/// Streams a document: first its content, then each change.
+/// Streams a document's current content, followed by each change.
 ///
 /// The data of each server-sent event is one `Event`. WebSocket clients receive the events as text messages,
 /// and can send `{"request": 1, "commands": […]}`.
 ///
 /// # Errors
 ///
-/// Permission is denied, or the document does not exist or cannot be loaded right now.
+/// Fails if permission is denied, or the document does not exist or cannot be loaded right now.
 #[utoipa::path(get, path = "/documents/{id}/events", tag = "content", operation_id = "follow",
     params(DocumentPath, EventsQuery, ("Last-Event-ID" = Option<String>, Header, nullable = false,
         description = "The ID of the last event received. The stream resumes after it, or restarts with \

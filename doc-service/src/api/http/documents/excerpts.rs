@@ -1,5 +1,5 @@
-//! `/documents/{id}/excerpts/{range}` and `…/charts`: workbook content embedded in a text document. Each
-//! reader's own permissions apply.
+//! `/documents/{id}/excerpts/{range}` and `…/charts`: workbook content embedded in a text document. Access is
+//! checked separately for each reader.
 
 use axum::extract::Query;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};

@@ -1,5 +1,5 @@
-//! Whole-document responses, and `GET /documents/{ID}?format=`, which returns the same bytes as
-//! `/content?as=`.
+//! Builds whole-document responses. Also serves `GET /documents/{ID}?format=`, which returns the same bytes
+//! as `/content?as=`.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -53,8 +53,8 @@ pub struct DownloadQuery {
 ///
 /// # Errors
 ///
-/// Permission is denied, or the document does not exist, does not support the format, or is temporarily
-/// unavailable.
+/// Fails if permission is denied, or the document does not exist, does not support the format, or is
+/// temporarily unavailable.
 #[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
     params(DocumentPath, DownloadQuery), responses((status = 200, description = "The document.", content(
         (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),
@@ -93,7 +93,7 @@ pub async fn read(
     respond(&replicas, &claims, &id, body, locale.as_deref(), None).await
 }
 
-/// Responds with an exported document, or one of its versions, and records that in the audit log.
+/// Responds with an export of a document or one of its versions, and records the export in the audit log.
 pub(super) async fn respond(
     replicas: &Replicas,
     claims: &Claims,
@@ -129,7 +129,8 @@ fn file_response(content_type: &'static str, bytes: Vec<u8>, losses: &Losses) ->
     (headers, not_kept, bytes).into_response()
 }
 
-/// Renders Markdown as a file, with its images and the live ranges that the caller can read.
+/// Exports Markdown to a file, including its images and any live ranges that the caller has permission to
+/// read.
 async fn render(
     replicas: &Replicas,
     claims: &Claims,

@@ -102,7 +102,7 @@ impl ImportQuery {
 ///
 /// # Errors
 ///
-/// Permission is denied, the file is too large or unreadable, or the document cannot be created.
+/// Fails if permission is denied, the file is too large or unreadable, or the document cannot be created.
 #[utoipa::path(post, path = "/files", tag = "documents", operation_id = "import_file", params(ImportQuery),
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 201, description = "Saved successfully.", body = ImportedDocument),

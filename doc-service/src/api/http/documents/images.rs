@@ -29,7 +29,7 @@ pub(crate) struct ImagePath<'p> {
 /// A stored image.
 #[derive(Debug, Serialize, ToSchema)]
 struct ImageUploadResponse {
-    /// The image URL. Embed the image with `![words](url)`.
+    /// The image URL. To embed the image, use `![words](url)`.
     address: String,
 }
 

@@ -1,4 +1,5 @@
-//! `/documents`: create, list, rename, delete. Each submodule serves one part of a document.
+//! `/documents`: creates, lists, renames and deletes documents. Each submodule serves one document
+//! subresource.
 
 pub(crate) mod comments;
 pub(crate) mod conflicts;
@@ -60,7 +61,8 @@ pub struct DocumentList {
 pub struct DocumentListQuery {
     /// The workspace, if not the default one.
     workspace: Option<String>,
-    /// Search terms, in any order. All must occur in the title, or as word prefixes in the document.
+    /// Search terms, in any order. All terms must appear in the title or match the start of a word in the
+    /// document.
     #[serde(default)]
     #[param(max_length = 256)]
     search: String,
@@ -90,7 +92,7 @@ pub struct Rename {
 ///
 /// # Errors
 ///
-/// Permission is denied, a field is malformed, the id is taken, or the cluster is unavailable.
+/// Fails if permission is denied, a field is malformed, the id is taken, or the cluster is unavailable.
 #[utoipa::path(post, path = "/documents", tag = "documents", operation_id = "create_document", request_body = NewDocument,
     responses((status = 201, description = "The document was created.", body = Meta)))]
 pub async fn create(
@@ -110,7 +112,7 @@ pub async fn create(
 ///
 /// # Errors
 ///
-/// The query is malformed, the token is invalid, or the cluster is unavailable.
+/// Fails if the query is malformed, the token is invalid, or the cluster is unavailable.
 #[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents", params(DocumentListQuery),
     responses((status = 200, description = "The list of documents.", body = DocumentList)))]
 pub async fn list(
@@ -154,7 +156,7 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// Permission is denied, the title or document is invalid, or the cluster is unavailable.
+/// Fails if permission is denied, the title or document is invalid, or the cluster is unavailable.
 #[utoipa::path(patch, path = "/documents/{id}", tag = "documents", operation_id = "rename_document",
     params(DocumentPath), request_body = Rename,
     responses((status = 200, description = "The document was updated.", body = Meta)))]
@@ -191,7 +193,7 @@ pub async fn rename(
 ///
 /// # Errors
 ///
-/// Permission is denied, the document does not exist, or the cluster is unavailable.
+/// Fails if permission is denied, the document does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
     params(DocumentPath), responses((status = 204, description = "The document was deleted.")))]
 pub async fn delete(

@@ -1,4 +1,5 @@
-//! `/roots/{ID}`: lists and removes a document's Yjs root types other than its text or sheets.
+//! `/roots/{ID}`: lists and removes a document's extra Yjs root types (any that are not part of its text or
+//! sheets).
 
 use std::sync::Arc;
 
@@ -30,11 +31,11 @@ pub struct RemoveRootsQuery {
     name: Option<String>,
 }
 
-/// Lists a document's Yjs root types other than its text or sheets.
+/// Lists a document's extra Yjs root types (any that are not part of its text or sheets).
 ///
 /// # Errors
 ///
-/// Permission is denied, or the document cannot be read right now.
+/// Fails if permission is denied, or the document cannot be read right now.
 #[utoipa::path(get, path = "/roots/{id}", tag = "documents", operation_id = "list_roots", params(DocumentPath),
     responses((status = 200, description = "The list of Yjs roots.", body = OtherRoots)))]
 pub async fn list(
@@ -52,8 +53,8 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// The caller is not an administrator, the root type does not exist, or the document was created by another
-/// app and would be left empty.
+/// Fails if the caller is not an administrator, the root type does not exist, or the document was created by
+/// another app and would be left empty.
 #[utoipa::path(delete, path = "/roots/{id}", tag = "documents", operation_id = "remove_roots",
     params(DocumentPath, RemoveRootsQuery), responses((status = 204, description = "The roots were cleared.")))]
 pub async fn remove(

@@ -38,7 +38,7 @@ pub struct CopyDocumentRequest {
 ///
 /// # Errors
 ///
-/// The caller does not have access to a document list, or cannot read this document.
+/// Fails if the caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(put, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was starred.")))]
 pub async fn star(
@@ -54,7 +54,7 @@ pub async fn star(
 ///
 /// # Errors
 ///
-/// The caller does not have access to a document list, or cannot read this document.
+/// Fails if the caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(delete, path = "/stars/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The star was removed.")))]
 pub async fn unstar(
@@ -70,7 +70,7 @@ pub async fn unstar(
 ///
 /// # Errors
 ///
-/// The caller does not have access to a document list, or cannot read this document.
+/// Fails if the caller does not have access to a document list, or cannot read this document.
 #[utoipa::path(put, path = "/recent/{id}", tag = "documents", params(DocumentPath),
     responses((status = 204, description = "The document was moved to the top of the recent list.")))]
 pub async fn opened(
@@ -86,8 +86,8 @@ pub async fn opened(
 ///
 /// # Errors
 ///
-/// The caller cannot read the document or create one, the title is invalid, or the document cannot be loaded
-/// right now.
+/// Fails if the caller does not have permission to read the original or create documents, the title is
+/// invalid, or the document is temporarily unavailable.
 #[utoipa::path(post, path = "/copies/{id}", tag = "documents", params(DocumentPath), request_body = CopyDocumentRequest,
     responses((status = 201, description = "The copy was created.", body = Meta)))]
 pub async fn copy(

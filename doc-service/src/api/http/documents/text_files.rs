@@ -93,8 +93,8 @@ pub(crate) async fn read(
     Ok(notes)
 }
 
-/// Creates one text document per note. If any fails, none are created. The id and title in `wanted` are only
-/// used if there is exactly one note.
+/// Creates one text document per note. If any note fails to import, no documents are created. The id and
+/// title in `wanted` are only used if there is exactly one note.
 pub(crate) async fn create(
     service: &Arc<Service>,
     claims: &Claims,
@@ -161,7 +161,7 @@ fn encode_text_document(text: &str, weight_max: usize) -> Result<InitialContent,
     Ok(InitialContent::from_state(DocumentKind::Text, state.into(), weight_max)?)
 }
 
-/// Runs slow work on another thread once the caller acquires a permit.
+/// Acquires a permit for the caller, then runs a slow task on another thread.
 pub(super) async fn run_with_permit<T: Send + 'static>(
     service: &Service,
     claims: &Claims,

@@ -33,7 +33,7 @@ pub struct TrashList {
 ///
 /// # Errors
 ///
-/// The object store is not configured or is unavailable.
+/// Fails if the object store is not configured or is unavailable.
 #[utoipa::path(get, path = "/trash", tag = "versions", operation_id = "list_trash",
     responses((status = 200, description = "The list of documents.", body = TrashList)))]
 pub async fn list(
@@ -49,8 +49,8 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// The document is not in the trash, the caller had no access to it, or the object store is unavailable. The
-/// first two cases return the same error.
+/// Fails if the document is not in the trash, the caller had no access to it, or the object store is
+/// unavailable. The first two cases return the same error.
 #[utoipa::path(get, path = "/trash/{id}", tag = "versions", operation_id = "trash_status",
     params(DocumentPath),
     responses((status = 200, description = "The document is in the trash.", body = TrashStatus)))]
@@ -66,11 +66,11 @@ pub async fn status(
     Ok(Json(TrashStatus { title: trashed.title, can_restore }))
 }
 
-/// Restores the most recently deleted document with this id. Its links stay revoked.
+/// Restores the most recently deleted document with this id. Its share links remain revoked.
 ///
 /// # Errors
 ///
-/// The document is not in the caller's trash, its id is in use, or the object store is unavailable.
+/// Fails if the document is not in the caller's trash, its id is in use, or the object store is unavailable.
 #[utoipa::path(post, path = "/trash/{id}/restore", tag = "versions", operation_id = "restore_document",
     params(DocumentPath), responses((status = 200, description = "Saved successfully.", body = Meta)))]
 pub async fn restore(
@@ -93,7 +93,7 @@ pub async fn restore(
 ///
 /// # Errors
 ///
-/// The document is not in the caller's trash, or the object store is unavailable.
+/// Fails if the document is not in the caller's trash, or the object store is unavailable.
 #[utoipa::path(delete, path = "/trash/{id}", tag = "versions", operation_id = "delete_for_ever",
     params(DocumentPath), responses((status = 204, description = "The document was permanently deleted.")))]
 pub async fn purge(

@@ -142,7 +142,7 @@ pub(crate) async fn name(
     Ok((StatusCode::CREATED, Json(NamedVersion { id })).into_response())
 }
 
-/// Reads a version, in any content format.
+/// Reads a version in any supported content format.
 #[utoipa::path(get, path = "/documents/{id}/versions/{version}", tag = "versions", operation_id = "read_version",
     params(DocumentPath, VersionPath, ReadContentQuery),
     responses((status = 200, description = "The document at this version.", content(

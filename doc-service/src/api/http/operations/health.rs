@@ -19,20 +19,21 @@ use crate::runtime::cluster_status;
 use crate::runtime::metrics::{SampledMetrics, disk_bytes};
 use crate::service::Service;
 
-/// How long `/metrics` waits for the cluster. The service's own metrics matter most when the cluster is down.
+/// How long `/metrics` waits for the cluster. The timeout keeps the service's own metrics available during a
+/// cluster outage, when they are needed most.
 const READINGS_MAX: Duration = Duration::from_secs(3);
 
 /// The failure reason shown to unauthorized callers.
 const SECRET_REASON: &str =
     "documents cannot be edited or saved right now; use a server-wide token to see details";
 
-/// Returns 200 if every primary has just saved a write, and 503 otherwise. Requires no token, so any
-/// monitoring system can call it. The failure reason contains cluster addresses, so it is only shown to
-/// global administrators.
+/// Returns 200 if every primary successfully saves a test write, and 503 otherwise. No token is required, so
+/// any monitoring system can call this endpoint. The failure reason contains cluster addresses, so it is only
+/// shown to global administrators.
 ///
 /// # Errors
 ///
-/// 503: the cluster is currently unable to save edits.
+/// Fails with 503 if the cluster is currently unable to save edits.
 #[utoipa::path(get, path = "/healthz", tag = "service", security(()),
     responses((status = 200, description = "The service is healthy and saving edits.", body = Object)))]
 pub async fn healthz(
@@ -68,7 +69,7 @@ pub async fn healthz(
 ///
 /// # Errors
 ///
-/// Permission is denied.
+/// Fails if permission is denied.
 #[utoipa::path(get, path = "/metrics", tag = "service",
     responses((status = 200,
         description = "The current metrics.", body = String, content_type = "application/openmetrics-text")))]
@@ -99,7 +100,7 @@ pub async fn metrics(
 ///
 /// # Errors
 ///
-/// The caller is not a global administrator, or no node responds.
+/// Fails if the caller is not a global administrator, or no node responds.
 #[utoipa::path(get, path = "/cluster", tag = "service",
     responses((status = 200, description = "The status of each machine.", body = ClusterReport)))]
 pub async fn cluster(

@@ -26,7 +26,7 @@ pub struct WebhookList {
 ///
 /// # Errors
 ///
-/// Permission is denied, or the cluster is unavailable.
+/// Fails if permission is denied, or the cluster is unavailable.
 #[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "list_webhooks",
     responses((status = 200, description = "The list of webhooks.", body = WebhookList)))]
 pub async fn list(
@@ -42,7 +42,8 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// Permission is denied, a field is malformed, there are too many webhooks, or the cluster is unavailable.
+/// Fails if permission is denied, a field is malformed, there are too many webhooks, or the cluster is
+/// unavailable.
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = CreateWebhookRequest,
     responses((status = 201, description = "The webhook was created.", body = Webhook)))]
 pub async fn add(
@@ -66,7 +67,7 @@ pub async fn add(
 ///
 /// # Errors
 ///
-/// Permission is denied, the webhook does not exist, or the cluster is unavailable.
+/// Fails if permission is denied, the webhook does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/webhooks/{id}", tag = "webhooks", operation_id = "remove_webhook",
     params(("id" = String, Path, description = "The webhook ID.")),
     responses((status = 204, description = "Removed successfully.")))]

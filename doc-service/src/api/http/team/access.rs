@@ -25,7 +25,7 @@ pub struct AccessQuery {
 ///
 /// # Errors
 ///
-/// The query is malformed, or the caller has no access.
+/// Fails if the query is malformed, or the caller has no access.
 #[utoipa::path(get, path = "/access", tag = "rights", params(AccessQuery),
     responses((status = 200, description = "The caller's permissions.", body = Access)))]
 pub async fn access(

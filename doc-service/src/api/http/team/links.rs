@@ -72,7 +72,7 @@ type Id = Result<Path<String>, PathRejection>;
 ///
 /// # Errors
 ///
-/// Permission is denied, or the cluster is unavailable.
+/// Fails if permission is denied, or the cluster is unavailable.
 #[utoipa::path(get, path = "/links/{id}", tag = "rights", operation_id = "list_links", params(DocumentPath),
     responses((status = 200, description = "The list of share links.", body = LinkList)))]
 pub async fn list(
@@ -97,7 +97,7 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// Permission is denied, a field is malformed, or the link cannot be signed or stored.
+/// Fails if permission is denied, a field is malformed, or the link cannot be signed or stored.
 #[utoipa::path(post, path = "/links/{id}", tag = "rights", operation_id = "make_link", params(DocumentPath),
     request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreateLinkResponse)))]
 pub async fn make(
@@ -153,11 +153,12 @@ pub async fn make(
     Ok((StatusCode::CREATED, Json(CreateLinkResponse { link, address: address::path(Some(&id), &token) })))
 }
 
-/// Changes a link's role for everyone who has it, including connected users.
+/// Changes a share link's role. The change applies to everyone with the link, including users who are
+/// currently connected.
 ///
 /// # Errors
 ///
-/// Permission is denied, the link does not exist, or the cluster is unavailable.
+/// Fails if permission is denied, the link does not exist, or the cluster is unavailable.
 #[utoipa::path(patch, path = "/links/{id}", tag = "rights", operation_id = "change_link", params(DocumentPath, LinkQuery),
     request_body = UpdateLinkRequest, responses((status = 200, description = "The role was updated.", body = ShareLink)))]
 pub async fn change(
@@ -179,7 +180,7 @@ pub async fn change(
 ///
 /// # Errors
 ///
-/// Permission is denied, the link does not exist, or the cluster is unavailable.
+/// Fails if permission is denied, the link does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/links/{id}", tag = "rights", operation_id = "revoke_link", params(DocumentPath, LinkQuery),
     responses((status = 204, description = "The link was revoked.")))]
 pub async fn revoke(

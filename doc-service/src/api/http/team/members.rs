@@ -93,7 +93,7 @@ pub struct AuditList {
 ///
 /// # Errors
 ///
-/// The caller is neither a member nor an administrator.
+/// Fails if the caller is neither a member nor an administrator.
 #[utoipa::path(get, path = "/members", tag = "rights", operation_id = "list_members",
     responses((status = 200, description = "The list of members.", body = MemberList)))]
 pub async fn list(
@@ -116,7 +116,7 @@ pub async fn list(
 ///
 /// # Errors
 ///
-/// The caller is not an administrator, a field is malformed, or the email address is taken.
+/// Fails if the caller is not an administrator, a field is malformed, or the email address is taken.
 #[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = CreateMemberRequest,
     responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
@@ -147,7 +147,7 @@ pub async fn add(
 ///
 /// # Errors
 ///
-/// The user does not exist, or the caller is neither that user nor an administrator.
+/// Fails if the user does not exist, or the caller is neither that user nor an administrator.
 #[utoipa::path(post, path = "/members/{id}/invitations", tag = "rights", params(MemberPath),
     responses((status = 201, description = "Created successfully.", body = IssuedCredential)))]
 pub async fn invite(
@@ -171,7 +171,8 @@ pub async fn invite(
 ///
 /// # Errors
 ///
-/// Permission is denied, the member does not exist, or an administrator tried to change their own role.
+/// Fails if permission is denied, the member does not exist, or an administrator tried to change their own
+/// role.
 #[utoipa::path(patch, path = "/members/{id}", tag = "rights", operation_id = "change_member", params(MemberPath),
     request_body = MemberChange,
     responses((status = 200, description = "The member was updated.", body = TeamMember)))]
@@ -212,12 +213,13 @@ pub async fn change(
     Ok(Json(member))
 }
 
-/// Permanently removes a member. Their sessions and links are revoked, even while in use. Their documents are
-/// kept.
+/// Permanently removes a member. Their sessions and share links are revoked, including any that are in use.
+/// Their documents are kept.
 ///
 /// # Errors
 ///
-/// The caller is not an administrator or is removing themselves, or the member does not exist.
+/// Fails if the caller is not an administrator, the caller tries to remove their own account, or the member
+/// does not exist.
 #[utoipa::path(delete, path = "/members/{id}", tag = "rights", operation_id = "remove_member", params(MemberPath),
     responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
@@ -244,7 +246,8 @@ pub async fn remove(
 ///
 /// # Errors
 ///
-/// The caller cannot share the document, or specified a non-member.
+/// Fails if the caller does not have permission to share the document, or the request names a user who is not
+/// a member.
 #[utoipa::path(put, path = "/sharing/{id}", tag = "rights", params(DocumentPath), request_body = Sharing,
     responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
 pub async fn share(
@@ -296,7 +299,7 @@ pub async fn share(
 ///
 /// # Errors
 ///
-/// The caller is not a global administrator.
+/// Fails if the caller is not a global administrator.
 #[utoipa::path(get, path = "/audit", tag = "rights", params(AuditQuery),
     responses((status = 200, description = "The audit log entries.", body = AuditList)))]
 pub async fn audit(
@@ -349,7 +352,7 @@ fn require_member(service: &Service, claims: &Claims) -> Result<(), HttpError> {
     }
 }
 
-/// Checks that the caller is an administrator or this member.
+/// Checks that the caller is either an administrator or the given member.
 fn require_admin_or_self(service: &Service, claims: &Claims, member: Option<&str>) -> Result<(), HttpError> {
     require_member(service, claims)?;
     let is_allowed = claims.role == AccessRole::Admin || member.is_some() && claims.member() == member;

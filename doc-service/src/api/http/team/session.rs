@@ -26,7 +26,7 @@ use crate::service::Service;
 /// Cookie that signals to the web app that a session exists. Contains no secret.
 const MEMBER_COOKIE: &str = "rustidocs_member";
 
-/// Cookie holding the secrets of an OIDC sign-in, and the page where it started.
+/// Cookie that stores the secrets for an OIDC sign-in and the page that the user started from.
 const ATTEMPT_COOKIE: &str = "rustidocs_attempt";
 
 /// Time allowed for signing in at the identity provider, in seconds.
@@ -77,7 +77,7 @@ pub async fn ways(State(service): State<Arc<Service>>, _: EmptyQuery) -> Json<Si
 ///
 /// # Errors
 ///
-/// The invitation is invalid or already used.
+/// Fails if the invitation is invalid or already used.
 #[utoipa::path(post, path = "/session", tag = "rights", security(()), request_body = SignIn,
     responses((status = 201, description = "Signed in successfully.", body = NewSession)))]
 pub async fn sign_in(
@@ -103,7 +103,7 @@ pub async fn sign_in(
 ///
 /// # Errors
 ///
-/// The token is not a session token, or has already expired. The cookie is removed regardless.
+/// Fails if the token is not a session token, or has already expired. The cookie is removed regardless.
 #[utoipa::path(delete, path = "/session", tag = "rights",
 responses((status = 204, description = "Signed out successfully.")))]
 pub async fn sign_out(
@@ -192,7 +192,7 @@ fn return_path(path: Option<&str>) -> &str {
         .unwrap_or("/")
 }
 
-/// An empty token removes the cookies.
+/// Builds the session cookies. Passing an empty token clears them.
 fn session_cookies(
     service: &Service,
     headers: &HeaderMap,
@@ -206,7 +206,8 @@ fn session_cookies(
     ])
 }
 
-/// Without a path, a cookie is scoped to the request's directory: the service root, even behind a proxy.
+/// Sets a cookie without a path, so the browser scopes it to the request's directory. That directory is the
+/// service root, even behind a proxy.
 fn set_cookie(root: &str, name: &str, value: &str, age_s: u64) -> (HeaderName, String) {
     let hidden = if name == MEMBER_COOKIE { "" } else { "; HttpOnly" };
     let secure = if root.starts_with("https") { "; Secure" } else { "" };

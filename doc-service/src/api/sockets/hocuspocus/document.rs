@@ -154,8 +154,8 @@ impl Document {
         }
     }
 
-    /// Takes a token that arrived while another was being verified. A late reply to one token request can
-    /// arrive just before the reply to the next.
+    /// Returns a token that arrived while the previous token was being verified. This can happen when a late
+    /// reply to one token request arrives just before the reply to the next request.
     fn next_token(&mut self) -> Option<String> {
         self.waiting.extend(self.from_client.try_recv().ok().map(|(message, _)| message));
         let at = self.waiting.iter().position(|message| message::token(message).is_some())?;
@@ -208,8 +208,8 @@ impl Document {
         reason
     }
 
-    /// Reads until the client presents a new token, and returns it. The error is the reason to close the
-    /// document, or `None` if the client left it.
+    /// Reads messages until the client sends a new token, and returns that token. On failure, returns the
+    /// reason for closing the document, or `None` if the client has left the document.
     async fn read(
         &mut self,
         connection: &mut ConnectionState,

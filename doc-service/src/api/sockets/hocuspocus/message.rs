@@ -5,8 +5,8 @@
 use bytes::Bytes;
 use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string};
 
-/// The client presents its token as a string, empty if it has none. The service sends just these bytes to
-/// request a fresh token.
+/// Prefix of a token message. The client follows it with its token, or with an empty string if it has no
+/// token. The service sends the prefix alone to request a new token.
 pub(super) const TOKEN: &[u8] = &[2, 0];
 
 /// The token is not valid for the document. Followed by a reason string.
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wire_format_matches_provider() {
+    fn wire_format_matches_hocuspocus_provider() {
         // From `AuthenticationMessage` and `UpdateMessage` of @hocuspocus/provider 4.8.0.
         let sent = Bytes::from_static(b"\x05notes\x02\x00\x02T1\x054.8.0");
         let (key, message) = split(&sent).unwrap();

@@ -1,5 +1,5 @@
-//! HocuspocusProvider (`@hocuspocus/provider`) clients, such as Tiptap. One WebSocket carries several
-//! documents, each with its own token, sent in a message.
+//! Support for HocuspocusProvider (`@hocuspocus/provider`) clients, such as Tiptap. A single WebSocket can
+//! carry several documents, and the client sends a separate token message for each document.
 //!
 //! # Layout
 //!
@@ -35,7 +35,8 @@ use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::CloseReason;
 use crate::service::Service;
 
-/// Maximum key size in bytes: a document id plus a session. Every frame to the client repeats it.
+/// Maximum key size in bytes. A key consists of a document id and a session id, and is included in every
+/// frame sent to the client.
 const KEY_BYTES_MAX: usize = DOCUMENT_ID_BYTES_MAX + 64;
 
 /// The read half of a client connection.
@@ -43,8 +44,8 @@ struct Client {
     service: Arc<Service>,
     incoming: Arc<InboundLimiter>,
     to_socket: mpsc::Sender<SocketMessage>,
-    /// Document tasks by frame key. A finished task stays until the client also closes the document, or its
-    /// slot is needed.
+    /// Document tasks, indexed by frame key. A finished task remains in the map until the client also closes
+    /// the document or the slot is needed.
     documents: BTreeMap<String, mpsc::Sender<ClientMessage>>,
     /// True if an entry was evicted from `documents` to free up space, so the client may have a provider that
     /// is no longer tracked.

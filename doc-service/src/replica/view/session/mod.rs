@@ -1,5 +1,5 @@
-//! The state of a spreadsheet open in web clients. Web client requests and room updates go in; edits and view
-//! updates come out. It has no socket, task or clock.
+//! The state machine for a spreadsheet that is open in web clients. It consumes client requests and room
+//! updates, and produces edits and view updates. It does not own a socket, task or clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,10 +40,10 @@ mod view_updates;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SheetClientId(u64);
 
-/// A view update that takes this long to build delays other web clients.
+/// Build time at which a view update is considered expensive, because it delays other web clients.
 const FRAME_COSTLY: Duration = Duration::from_millis(1);
 
-/// Cooldown after such an update, as a multiple of its build time.
+/// Cooldown after an expensive view update, as a multiple of its build time.
 const FRAME_PAUSE_FACTOR: u32 = 4;
 
 /// Maximum age of `NOW()` and `TODAY()` in API reads.
@@ -52,7 +52,7 @@ const CLOCK_AGE_MAX: Duration = Duration::from_secs(60);
 /// A spreadsheet and its web clients.
 pub struct SheetSession {
     document: SheetDocument,
-    /// Started when values are first needed.
+    /// The formula evaluator, started when values are first needed.
     evaluator: Option<EvaluatorClient>,
     on_values: Arc<Notify>,
     /// The evaluator's generation, and when it was first seen.
@@ -132,7 +132,7 @@ impl SheetSession {
     ///
     /// # Errors
     ///
-    /// The document has too many users, or no sheet.
+    /// Fails if the document has too many users or has no sheets.
     pub fn join(
         &mut self,
         view_outbox: ViewOutbox,
@@ -228,8 +228,8 @@ impl SheetSession {
         self.calculated_at(now);
     }
 
-    /// Recalculates a workbook whose `NOW()` or `TODAY()` is out of date, because a replica can stay open for
-    /// days without an edit. Returns whether it did.
+    /// Recalculates the workbook if its `NOW()` or `TODAY()` values are out of date, since a replica can stay
+    /// open for days without an edit. Returns true if a recalculation was needed.
     pub fn refresh_clock(&mut self, now: Instant) -> bool {
         if now - self.calculated_at(now) < CLOCK_AGE_MAX {
             return false;
@@ -255,7 +255,8 @@ impl SheetSession {
         self.document.document().encode_since(known).ok()
     }
 
-    /// Applies updates from the room. Returns whether the workbook changed, and the result of each.
+    /// Applies updates from the room. Returns whether the workbook changed, along with the result of each
+    /// update.
     pub fn receive(&mut self, updates: &[&[u8]]) -> (bool, Vec<Result<ApplyOutcome, UpdateValidationError>>) {
         let (changes, results) = self.document.apply(updates);
         self.bytes += updates.iter().map(|update| update.len()).sum::<usize>();
@@ -342,7 +343,7 @@ impl SheetSession {
         }
     }
 
-    /// Invalidates what web clients must redraw, and starts recalculating dependent formulas.
+    /// Invalidates the affected parts of each web client's view and starts recalculating dependent formulas.
     fn on_changes(&mut self, changes: &[WorkbookChange]) {
         if changes.is_empty() {
             return;
@@ -449,7 +450,8 @@ impl SheetSession {
         }
     }
 
-    /// Returns the web clients ready for an update: they have read the last one, and their cooldown is over.
+    /// Returns the web clients that are ready for an update. A client is ready once it has read the previous
+    /// update and its cooldown has ended.
     pub fn ready_clients(&self, now: Instant) -> Vec<SheetClientId> {
         let is_free = |client: &SheetClient| {
             client.rests_until.is_none_or(|end| end <= now) && client.view_outbox.is_free()
@@ -467,8 +469,8 @@ impl SheetSession {
         }
     }
 
-    /// Records how long a web client's update took. An expensive one triggers a cooldown, during which
-    /// changes accumulate, so no one can monopolize the spreadsheet by scrolling constantly.
+    /// Records how long a web client's update took. An expensive update triggers a cooldown, during which
+    /// changes accumulate. This prevents a user from monopolizing the spreadsheet by scrolling constantly.
     pub fn record_update_time(&mut self, id: SheetClientId, took: Duration, now: Instant) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.rests_until = (took >= FRAME_COSTLY).then(|| now + took * FRAME_PAUSE_FACTOR);

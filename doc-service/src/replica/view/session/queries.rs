@@ -18,7 +18,7 @@ use super::super::view_update::{CellView, RebasedDraft};
 use super::view_updates::pair;
 use super::{SheetClientId, SheetSession};
 
-/// Maximum text length to measure, in characters. No column is that wide.
+/// Maximum number of characters to measure. Longer text would not fit in any column.
 const MEASURED_CHARS_MAX: usize = 150;
 
 impl SheetSession {

@@ -65,7 +65,7 @@ fn token_scope_covers_documents_prefixes_and_subdocuments() {
 }
 
 #[test]
-fn public_key_verifies_only_its_own_algorithm() {
+fn public_key_accepts_only_tokens_with_a_matching_algorithm() {
     let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
     let claims = json!({ "document": "notes", "role": "read" });
     for alg in ["RS256", "ES256"] {

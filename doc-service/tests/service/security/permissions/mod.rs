@@ -171,7 +171,7 @@ async fn token_is_rejected_after_it_expires() {
 }
 
 #[test]
-fn user_sees_only_their_documents_and_role() {
+fn users_see_only_their_own_documents_and_roles() {
     let (stage, _) = stage();
     let ask =
         |token: &str, method: &str, path: &str, body| send_request(&stage.service, token, method, path, body);
@@ -287,7 +287,7 @@ async fn open_spreadsheets_are_limited_per_user() {
 }
 
 #[tokio::test]
-async fn permissions_apply_to_web_spreadsheets() {
+async fn permissions_apply_to_spreadsheets_in_the_web_app() {
     let (stage, _) = stage();
     let address = stage.address();
     let admin = token(json!({ "everything": true, "role": "admin" }));

@@ -10,10 +10,10 @@ use super::series::{self, PlotSize};
 use super::svg::{Canvas, ChartRect, DrawResult, LETTERS, LabelSide, UNITS, style, units, write};
 use super::theme::Theme;
 
-/// Tick length in pixels. Labels are offset by twice this.
+/// Tick length in pixels. Labels are offset by twice this length.
 const MARK: f64 = 3.0;
 
-/// Right margin for half of the last label, in pixels.
+/// Right margin in pixels, which leaves room for the right half of the last label.
 const AFTER: f64 = 14.0;
 
 /// Draws the axes and the series.

@@ -1,4 +1,4 @@
-//! The legend: names and their colors.
+//! Draws the chart legend, which maps names to colors.
 
 use plotters::prelude::{Color, RGBColor, Rectangle};
 
@@ -19,7 +19,8 @@ const BETWEEN: f64 = 16.0;
 /// Width for the overflow count, such as `+12`, in pixels.
 const REST: f64 = 36.0;
 
-/// Draws entries in a frame, one per line or as many as fit. Returns their height in pixels.
+/// Draws the legend entries inside a frame, either one per line or as many per line as will fit. Returns
+/// their total height in pixels.
 pub(super) fn draw(
     sketch: &Canvas<'_>,
     theme: &Theme,

@@ -3,7 +3,8 @@
 //! # Layout
 //!
 //! - [`plot`]: reads a chart's labels and numbers from the cells.
-//! - [`svg`]: renders it as SVG using the plotters crate. `axes`, `series`, `pie`, `legend`: its parts.
+//! - [`svg`]: renders the chart as SVG using the plotters crate. `axes`, `series`, `pie`, `legend`: draw the
+//!   individual chart elements.
 //! - `scale`: axis ticks. `theme`: colors.
 
 mod axes;

@@ -9,7 +9,7 @@ use super::plot::{Plot, PlotError};
 use super::svg::{Canvas, ChartRect, DrawResult, UNITS, units};
 use super::theme::Theme;
 
-/// Draws the first series as a pie, with its legend beside or below it.
+/// Draws the first series as a pie chart, with the legend next to or below the chart.
 pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: ChartRect) -> DrawResult {
     let values = plot.series.first().map(|series| &series.values[..]).unwrap_or_default();
     if values.iter().flatten().any(|value| *value < 0.0) {

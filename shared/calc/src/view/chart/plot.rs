@@ -19,7 +19,7 @@ const NAME_CHARS_MAX: usize = 80;
 pub struct Plot {
     /// The chart type.
     pub kind: ChartKind,
-    /// The title, or the name of the only series.
+    /// The chart title. Falls back to the series name if there is only one series.
     pub title: String,
     /// Width and height in pixels.
     pub size: [u32; 2],
@@ -71,7 +71,7 @@ struct Cells<'w> {
     keys: Vec<CellKey>,
 }
 
-/// A series before its cells are read.
+/// The definition of a series whose cell values have not been read yet.
 struct Source<'w> {
     name: Option<String>,
     /// The row or column that contains the series.
@@ -87,13 +87,13 @@ pub enum PlotError {
     /// All of the chart's source cells were deleted.
     #[error("The data for this chart was deleted. Select a new range.")]
     Deleted,
-    /// No cell has a number.
+    /// None of the cells contain a number.
     #[error("The data range contains no numbers.")]
     NoNumbers,
     /// The first column of a scatter chart has no numbers.
     #[error("A scatter chart needs numbers in the first column.")]
     NoCoordinates,
-    /// A slice cannot be negative.
+    /// A pie chart contains a negative value.
     #[error("Pie charts can’t show negative values.")]
     Negative,
     /// There are too many cells to plot.
@@ -133,8 +133,8 @@ impl Values {
     /// # Errors
     ///
     /// [`PlotError::Deleted`] if the cells were deleted, [`PlotError::TooMany`] or
-    /// [`PlotError::TooManySeries`] if there are too many. [`PlotError::NoNumbers`] or
-    /// [`PlotError::NoCoordinates`] if the numbers that the chart needs are missing.
+    /// [`PlotError::TooManySeries`] if there are too many cells or series, and [`PlotError::NoNumbers`] or
+    /// [`PlotError::NoCoordinates`] if required numeric data is missing.
     pub fn plot(&self, workbook: &Workbook, sheet: &Sheet, chart: &Chart) -> Result<Plot, PlotError> {
         let Chart { kind, size, stacking, .. } = *chart;
         let mut plot = Plot {

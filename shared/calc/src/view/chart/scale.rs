@@ -1,4 +1,4 @@
-//! Axis scales with round ticks.
+//! Axis scales with ticks at round numbers.
 
 use std::ops::Range;
 
@@ -15,7 +15,7 @@ const LETTERS_MAX: usize = 14;
 /// Tick intervals within a day, in minutes.
 const MINUTES: [f64; 13] = [1.0, 2.0, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 180.0, 240.0, 360.0, 720.0, 1440.0];
 
-/// Tick intervals for dates weeks or more apart, in months.
+/// Tick intervals in months, used for dates that are weeks or more apart.
 const MONTHS: [u32; 10] = [1, 2, 3, 6, 12, 24, 60, 120, 240, 600];
 
 const MINUTES_PER_DAY: f64 = 1440.0;
@@ -32,8 +32,8 @@ pub(super) struct Scale {
 }
 
 impl Scale {
-    /// Returns a numeric scale with about this many steps. It includes zero if the minimum is less than this
-    /// fraction of the maximum.
+    /// Returns a numeric scale with approximately the given number of steps. The scale includes zero if the
+    /// minimum is less than the given fraction of the maximum.
     pub(super) fn numeric(
         numbers: impl Iterator<Item = f64>,
         zero_share: f64,
@@ -150,7 +150,8 @@ fn rounded(number: f64) -> f64 {
     format!("{number:.13e}").parse().unwrap_or(number)
 }
 
-/// Formats the numbers as the cells do, adding precision if any would look identical.
+/// Formats tick labels using the cells' number format, increasing the precision if any two labels would look
+/// identical.
 fn tick_labels(numbers: &[f64], code: Option<&str>, is_date_time: bool, locale: &Locale) -> Vec<String> {
     let in_format = |code: Option<&str>| -> Vec<String> {
         let show = |number: &f64| {

@@ -60,8 +60,8 @@ impl Plot {
     ///
     /// # Errors
     ///
-    /// [`PlotError`] if the numbers do not suit this kind of chart: no axis can represent them, there are too
-    /// many bars or slices, or a pie has negative numbers or only zeros.
+    /// [`PlotError`] if the data cannot be shown in this type of chart: the values do not fit on any axis,
+    /// there are too many bars or slices, or a pie chart has negative values or only zeros.
     pub fn svg(&self, is_dark: bool) -> Result<String, PlotError> {
         if !self.kind.plots_data() {
             return Ok(self.object_svg());
@@ -169,7 +169,7 @@ pub(super) fn units(pixels: f64) -> i32 {
 
 /// Returns the text style for a font size in pixels.
 pub(super) fn style(size: f64, color: RGBColor) -> TextStyle<'static> {
-    /// The backend divides sizes by this.
+    /// The factor by which the backend divides sizes.
     const BACKEND: f64 = 1.24;
     ("sans-serif", size * UNITS * BACKEND).into_font().color(&color)
 }

@@ -1,4 +1,4 @@
-//! Charts render correctly or report an error.
+//! Tests that charts either render correctly or report an error.
 
 use proptest::prelude::*;
 use rustidocs_sheet::action::DimensionRange;
@@ -75,7 +75,7 @@ fn only_visible_numeric_cells_are_plotted() {
 }
 
 #[test]
-fn unplottable_data_returns_an_error() {
+fn data_that_cannot_be_plotted_returns_an_error() {
     let svg = |rows: &[&str], kind| {
         let mut document = document_with_chart(rows);
         change(&mut document, of_kind(kind));
@@ -101,7 +101,7 @@ fn unplottable_data_returns_an_error() {
 }
 
 #[test]
-fn date_axis_shows_dates_and_labels_never_repeat() {
+fn date_axis_shows_dates_without_duplicate_labels() {
     let marks = |numbers: [f64; 2], code| {
         let scale = Scale::numeric(numbers.into_iter(), 0.0, 2.0, code, &Locale::default()).unwrap();
         scale.marks.into_iter().map(|(_, text)| text).collect::<Vec<String>>()

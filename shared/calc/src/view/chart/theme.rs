@@ -15,7 +15,7 @@ pub(super) struct Theme {
     pub(super) grid: RGBColor,
     /// The axes.
     pub(super) axis: RGBColor,
-    /// Colors for the first series.
+    /// Colors for the first ten series.
     series: [RGBColor; 10],
 }
 
@@ -71,7 +71,8 @@ impl Theme {
             .map_or_else(|| self.color(series.color), |[red, green, blue]| RGBColor(red, green, blue))
     }
 
-    /// Returns a series or slice color. After the first ten come lighter variants, then darker ones.
+    /// Returns the color for a series or slice. Once the ten base colors are used up, lighter variants are
+    /// used, followed by darker variants.
     pub(super) fn color(&self, place: usize) -> RGBColor {
         let color = self.series[place % self.series.len()];
         match place / self.series.len() {

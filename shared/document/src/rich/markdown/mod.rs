@@ -7,8 +7,8 @@ use inline::InlineContext;
 use super::outline::{ListItem, OutlineBlock, OutlineCell, SPAN_MAX};
 use crate::text::normalize_newlines;
 
-/// Maximum indentation in bytes. It repeats on every line, so deeper quotes and lists are not indented
-/// further.
+/// Maximum indentation in bytes. Indentation is repeated on every line, so quotes and lists nested beyond
+/// this limit are not indented any further.
 const INDENT_BYTES_MAX: usize = 64;
 
 #[derive(Default)]

@@ -1,4 +1,5 @@
-//! Text formatting attributes, with a limit on how much output is produced by repeating them.
+//! Text formatting attributes. They are repeated for every text run, so their total size in the output is
+//! limited.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -36,7 +37,7 @@ impl<'a> Formats<'a> {
         self.active.is_empty()
     }
 
-    /// Returns the formats for one text run, or none if they exceed the budget.
+    /// Returns the formats for one text run. The formats are omitted if they would exceed the budget.
     pub(super) fn for_run(&self, budget: &ByteBudget) -> Vec<(&'a str, Value)> {
         if !budget.take(self.bytes) {
             return Vec::new();

@@ -28,7 +28,7 @@ pub(super) fn from_node(node: &TypeNode<'_>, budget: &ByteBudget) -> Value {
     }
 }
 
-/// Builds an object from these members. `json!` would copy them at every nesting level.
+/// Builds a JSON object from the given members. Avoids `json!`, which would copy them at every nesting level.
 fn object<const N: usize>(members: [(&str, Value); N]) -> Value {
     members.into_iter().map(|(key, value)| (key.to_owned(), value)).collect::<Map<_, _>>().into()
 }
@@ -85,8 +85,8 @@ pub(crate) fn item(item: &TreeItem<'_>, budget: &ByteBudget) -> Value {
     }
 }
 
-/// Parses JSON that was validated on arrival. A value only JavaScript can parse (a lone surrogate) stays a
-/// string.
+/// Parses JSON that was validated when it was received. JSON that only JavaScript can parse, because it
+/// contains a lone surrogate, is returned as a string.
 pub(crate) fn parse(json: &str) -> Value {
     match serde_json::from_str(json) {
         Ok(value) => value,
@@ -126,7 +126,8 @@ fn array<const N: usize>(reader: &mut Lib0Reader<'_>) -> Result<[u8; N], Lib0Err
     reader.take(N)?.try_into().map_err(|_| Lib0Error::End)
 }
 
-/// Reads a signed number: the sign and 6 bits in its first byte, 7 bits in each later one.
+/// Reads a variable-length signed integer. The first byte contains the sign and 6 bits, and each subsequent
+/// byte contains 7 bits.
 fn integer(reader: &mut Lib0Reader<'_>) -> Result<i64, Lib0Error> {
     let first = reader.byte()?;
     let (mut number, mut shift, mut byte) = (i64::from(first & 0x3f), 6, first);

@@ -56,7 +56,7 @@ pub struct Contents {
     words: Vec<(String, String)>,
     /// Root types as JSON.
     types: Map<String, Value>,
-    /// True if `content` is or was used as text.
+    /// True if `content` has ever been used as a text type.
     is_text: bool,
 }
 
@@ -118,8 +118,8 @@ impl Contents {
         &self.types
     }
 
-    /// Returns true if `content` holds all the text and the other roots hold only data, so the document can
-    /// be edited as plain text.
+    /// Returns true if the document can be edited as plain text, meaning that all of its text is in `content`
+    /// and the other roots contain only data.
     pub fn is_plain_text(&self) -> bool {
         let others_have_words = self.words.iter().any(|(name, _)| name != CONTENT);
         !others_have_words && (self.is_text || self.types.keys().all(|name| name == META))

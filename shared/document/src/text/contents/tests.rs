@@ -108,7 +108,7 @@ fn plain_text_document_allows_only_one_text_root() {
 }
 
 #[test]
-fn array_in_content_is_readable_and_merges_with_text() {
+fn array_in_content_root_is_read_as_json() {
     let (text, types, is_plain) = read(|txn| {
         let list = txn.get_or_insert_array("content");
         list.insert(txn, 0, ArrayPrelim::from([1, 2]));

@@ -21,7 +21,7 @@ pub(crate) struct Tree<'l, 'a> {
 /// A shared type.
 #[derive(Debug, Default)]
 pub(crate) struct TypeNode<'a> {
-    /// The edit that created the type. Root types have none.
+    /// The edit that created the type, or `None` for a root type.
     pub(crate) id: Option<Id>,
     /// The type's tag in the encoding.
     pub(crate) kind: u8,

@@ -180,7 +180,7 @@ impl Reader<'_> {
         html + "</table>"
     }
 
-    /// Adds the content of a paragraph, or of an element in it.
+    /// Appends the content of a paragraph or of an element inside a paragraph.
     fn inline(&mut self, parent: &Element, paragraph: &Element, role: ParagraphRole, out: &mut String) {
         for child in &parent.children {
             match child.name() {

@@ -7,7 +7,7 @@ use crate::FileError;
 use crate::element::Element;
 use crate::package::Package;
 
-/// Maximum style inheritance depth. Styles can form a cycle.
+/// Maximum style inheritance depth, which guards against inheritance cycles.
 const ANCESTORS_MAX: usize = 16;
 
 #[derive(Default)]
@@ -43,7 +43,7 @@ pub(super) enum ParagraphRole {
 pub(super) struct DocxListItem {
     /// Zero-based nesting level.
     pub(super) level: usize,
-    /// `None` for a bullet.
+    /// The item's number, or `None` for a bulleted item.
     pub(super) number: Option<u32>,
     /// Whether the item is checked, if it is a task.
     pub(super) is_done: Option<bool>,

@@ -17,7 +17,8 @@ const PAGE: &str = r#"<w:sectPr><w:pgSz w:w="11906" w:h="16838"/><w:pgMar w:top=
 const WIDTH: usize = 9026;
 const HEIGHT: usize = 13_000;
 
-/// Numbering ids 1 to 3 are for bullets and the two checkboxes. Numbered lists follow.
+/// Numbering ids 1 to 3 are reserved for bullets and the two checkbox states. Numbered lists use the
+/// subsequent ids.
 const BULLETS: usize = 3;
 
 /// Generates the docx file.
@@ -65,7 +66,7 @@ pub(in crate::prose) fn write(flow: &Flow, text: &TextExport, title: &str) -> Re
 struct Writer<'t> {
     text: &'t TextExport,
     xml: String,
-    /// The kinds and targets of the current part's relationships, with their numbers.
+    /// Maps the kind and target of each relationship in the current part to the relationship's number.
     targets: BTreeMap<(&'static str, Arc<str>), usize>,
     /// The level and the first number of each numbered list.
     lists: Vec<(usize, u64)>,
@@ -307,7 +308,8 @@ fn run_properties(style: Option<&str>, look: &RunStyle) -> String {
     if xml.is_empty() { xml } else { format!("<w:rPr>{xml}</w:rPr>") }
 }
 
-/// Returns the numbering definitions. Each numbered list gets its own so that its numbering restarts.
+/// Returns the numbering definitions. Each numbered list has a separate definition so that its numbering
+/// restarts.
 fn numbering(lists: &[(usize, u64)]) -> String {
     let definition = |id: usize, bullet: Option<&str>| {
         let level = |level: usize| {

@@ -1,8 +1,8 @@
 //! Converts HTML to Markdown, using `htmd` for parsing and output.
 //!
-//! Word processors and browsers emit presentational HTML: bold via styles, tables without headers, nested
-//! lists outside their items. The HTML is therefore first normalized to a few simple tags. `style` reads the
-//! styles and `writer` emits the tags.
+//! Word processors and browsers emit presentational HTML, such as bold text set through styles, tables
+//! without headers, and nested lists outside their parent items. The HTML is therefore first normalized to a
+//! few simple tags. `style` reads the styles and `writer` emits the tags.
 
 mod style;
 mod writer;
@@ -31,7 +31,7 @@ const BLOCKS: &str = "p div section article main header footer aside nav address
 
 /// Markdown converted from HTML.
 pub(super) struct ConvertedMarkdown {
-    /// Ends with a newline unless empty.
+    /// The Markdown text. It ends with a newline unless it is empty.
     pub(super) markdown: String,
     /// True if the HTML is unformatted, or is highlighted source code copied from an editor.
     pub(super) is_plain: bool,
@@ -198,7 +198,8 @@ impl Normalizer<'_> {
         self.out.block(&format!("<pre><code class=\"{language}\">{}</code></pre>", escape_markup(&code)));
     }
 
-    /// Google Docs and LibreOffice put a nested list after its item, so an item ends where the next begins.
+    /// Writes a list. Google Docs and LibreOffice put a nested list after its parent item rather than inside
+    /// it, so each item stays open until the next item begins.
     fn list(&mut self, node: &Node<'_>, tag: &str, look: &InlineFormat) -> Result<(), FileError> {
         let numbers = numbers(node);
         // Markdown lists must be numbered consecutively. Any other numbering is written as literal text.
@@ -221,8 +222,8 @@ impl Normalizer<'_> {
         Ok(())
     }
 
-    /// The first row becomes the header. Merged cells are split: the first cell keeps the content and the
-    /// rest are empty.
+    /// Writes a table, using the first row as the header. Merged cells are split, with the content going into
+    /// the first cell.
     fn table(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
         let rows = children(node).flat_map(|section| children(&section));
         let rows: Vec<_> = rows.filter(|it| it.tag_name() == Some("tr")).collect();

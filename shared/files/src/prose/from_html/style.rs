@@ -34,8 +34,8 @@ pub(super) struct ElementStyle {
 }
 
 impl InlineFormat {
-    /// Returns the formatting inside an element. Styles override tags: Google Docs wraps everything in a `b`
-    /// that is not bold.
+    /// Returns the formatting that applies inside an element. Styles override tags, because Google Docs wraps
+    /// all content in a `b` element that is styled as non-bold.
     pub(super) fn inside(&self, node: &Node<'_>, style: &ElementStyle) -> InlineFormat {
         let tag = node.tag_name().unwrap_or_default();
         // Word processor bookmarks and footnotes have no target in Markdown.

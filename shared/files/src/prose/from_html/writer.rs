@@ -7,7 +7,8 @@ use crate::prose::escape_markup;
 /// Tag name of an element whose `title` attribute holds raw Markdown.
 pub(super) const SOURCE_TAG: &str = "markdown-source";
 
-/// Placeholder for an ampersand that needs no escaping. `htmd` escapes every ampersand, even in link URLs.
+/// Placeholder for an ampersand that should not be escaped. `htmd` escapes every ampersand, even in link
+/// URLs.
 pub(super) const AMPERSAND: &str = "\u{fdd0}";
 
 /// The context the next text is written in.
@@ -75,12 +76,12 @@ impl HtmlWriter {
         self.inline(&source(markdown), look);
     }
 
-    /// Writes a task checkbox if at the start of an item.
+    /// Writes a task checkbox if the writer is at the start of a list item.
     pub(super) fn task(&mut self, is_done: bool) {
         self.label(if is_done { "[x] " } else { "[ ] " });
     }
 
-    /// Writes a Markdown prefix if at the start of an item.
+    /// Writes a Markdown prefix if the writer is at the start of a list item.
     pub(super) fn label(&mut self, markdown: &str) {
         if self.place == TextContext::Item && !self.has_words {
             self.html.push_str(&source(markdown));

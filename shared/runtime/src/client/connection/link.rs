@@ -20,8 +20,8 @@ pub trait Connector: Display + Send + Sync + 'static {
     /// The replies to a request.
     type Replies: Replies;
 
-    /// Idle timeout after which the connection is closed, and later the link itself. `None` disables the
-    /// timeout.
+    /// How long the connection can stay idle before it is closed. The link itself is closed later. `None`
+    /// disables the timeout.
     const IDLE_MAX: Option<Duration> = None;
 
     /// Connects and performs the handshake. Returns the connection and an empty reply collection.
@@ -31,7 +31,7 @@ pub trait Connector: Display + Send + Sync + 'static {
     /// [`Failure`] if the node cannot be reached in time or rejects the handshake.
     fn connect(&self) -> impl Future<Output = Result<(RespConnection, Self::Replies), Failure>> + Send;
 
-    /// Completes when the connection to the node is no longer needed, and returns the reason.
+    /// Waits until the connection to the node is no longer needed, and returns the reason.
     fn gone(&self) -> impl Future<Output = String> + Send {
         std::future::pending()
     }

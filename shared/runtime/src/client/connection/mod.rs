@@ -2,11 +2,11 @@
 //!
 //! # Layout
 //!
-//! - [`RespConnection`]: a socket that reads replies.
+//! - [`RespConnection`]: a socket with a reply decoder.
 //! - [`link`]: a persistent link to a node. Connects lazily and reconnects after a failure.
-//! - [`pipeline`]: one of a link's connections. Sends requests and receives replies in order.
-//! - [`handshake`]: the cluster client's connection setup: RESP3 if supported, and AUTH.
-//! - [`request`]: requests on a link, and their results.
+//! - [`pipeline`]: a single connection used by a link. Sends requests and receives replies in order.
+//! - [`handshake`]: connection setup for the cluster client (RESP3 negotiation and AUTH).
+//! - [`request`]: request and result types for links.
 
 mod handshake;
 mod link;
@@ -41,7 +41,7 @@ impl RespConnection {
     /// Opens a connection, encrypted if `tls` is given.
     ///
     /// # Errors
-    /// An I/O error, a timeout, or a certificate verification failure on either side.
+    /// Fails on an I/O error or a timeout, or if either side cannot verify the other's certificate.
     pub async fn open(
         host: &str,
         port: u16,
@@ -61,7 +61,7 @@ impl RespConnection {
     /// Sends bytes.
     ///
     /// # Errors
-    /// An I/O error or a timeout.
+    /// Fails on an I/O error or a timeout.
     pub async fn write(&mut self, bytes: &[u8], deadline: Instant) -> io::Result<()> {
         timeout_at(deadline, self.stream.write_all(bytes)).await?
     }
@@ -69,7 +69,7 @@ impl RespConnection {
     /// Reads a reply.
     ///
     /// # Errors
-    /// An I/O error, a timeout, or an invalid reply.
+    /// Fails on an I/O error, a timeout, or an invalid reply.
     pub async fn read(&mut self, deadline: Instant) -> io::Result<Value> {
         let length = timeout_at(deadline, self.wait_for_reply()).await??;
         self.decoder.take(&mut self.input, length).map_err(io::Error::other)
@@ -79,7 +79,7 @@ impl RespConnection {
     /// purely informational on a connection without subscriptions.
     ///
     /// # Errors
-    /// The reply is invalid.
+    /// Fails if the reply is invalid.
     pub fn find_reply(&mut self) -> io::Result<Option<usize>> {
         while let Some(length) = self.decoder.find(&self.input).map_err(io::Error::other)? {
             if self.input.first() != Some(&b'>') {
@@ -93,7 +93,7 @@ impl RespConnection {
     /// Like [`RespConnection::find_reply`], but waits until the reply is complete.
     ///
     /// # Errors
-    /// An I/O error or an invalid reply.
+    /// Fails on an I/O error or an invalid reply.
     pub async fn wait_for_reply(&mut self) -> io::Result<usize> {
         loop {
             if let Some(length) = self.find_reply()? {

@@ -1,4 +1,4 @@
-//! Requests on a link, and their results.
+//! Request and result types for node links.
 
 use std::io;
 
@@ -28,7 +28,8 @@ pub struct LinkRequest {
 pub(super) struct QueuedRequest<R> {
     pub(super) request: LinkRequest,
     pub(super) answer: oneshot::Sender<RequestResult<R>>,
-    /// The permit for the request's bytes in the link's queue. Released when the request completes.
+    /// The permit that reserves space for this request in the link's queue. Released when the request
+    /// completes.
     pub(super) room: OwnedSemaphorePermit,
 }
 
@@ -37,7 +38,7 @@ pub trait Replies: Clone + Send + 'static {
     /// Consumes the next reply, of the given byte length, from the connection's input buffer.
     ///
     /// # Errors
-    /// The reply is invalid.
+    /// Fails if the reply is invalid.
     fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()>;
 
     /// A request the connection must send after these replies. Its reply is discarded.
@@ -59,7 +60,7 @@ pub type RequestResult<R = Vec<Value>> = Result<Reply<R>, Failure>;
 /// The replies to one request, and the connection they arrived on.
 #[derive(Debug)]
 pub struct Reply<R = Vec<Value>> {
-    /// The replies, exactly as many as expected. Some may be errors.
+    /// The replies. There is always exactly the expected number, but some may be errors.
     pub values: R,
     /// Id of the connection that the replies arrived on, unique within the process.
     pub connection: u64,
@@ -72,7 +73,7 @@ pub enum Failure {
     NotSent(String),
     /// The connection was lost after at least part of the request was sent.
     Unknown(String),
-    /// The server rejected this client, for example for a wrong password. Retrying will not help.
+    /// The server rejected this client, for example because the password is wrong. Retrying will not help.
     Refused(ServerError),
 }
 
@@ -85,7 +86,7 @@ impl Failure {
         }
     }
 
-    /// Converts to the error for a call to the node at `address`.
+    /// Converts this failure into a client error for the node at `address`.
     pub(crate) fn into_error(self, address: &crate::client::Address) -> ClientError {
         match self {
             Failure::NotSent(why) => ClientError::Unreachable(why),

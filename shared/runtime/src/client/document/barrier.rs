@@ -8,7 +8,7 @@
 //! as the edits. If that connection is lost, the edits are republished, because the primary may have
 //! restarted and lost them. Republishing an edit that did arrive has no effect.
 //!
-//! While a primary has an [unsafe setting](crate::client::error::UnsafeSetting), no barrier succeeds.
+//! Barriers cannot succeed while a primary has an [unsafe setting](crate::client::error::UnsafeSetting).
 
 use std::sync::{Arc, Weak};
 
@@ -33,7 +33,7 @@ use shared::resp::Value;
 /// Server-side timeout for one `WAITAOF`, after which the barrier retries.
 const WAIT: Duration = Duration::from_millis(500);
 
-/// One shard's edits that are not yet *saved*.
+/// Tracks the edits on one shard that are not yet *saved*.
 #[derive(Debug)]
 pub(super) struct ShardPublisher {
     primary: Address,
@@ -106,7 +106,7 @@ impl ShardPublisher {
         }
     }
 
-    /// Waits until edits are saved. Returns those that could not be confirmed.
+    /// Waits until the edits are saved. Returns any edits that could not be confirmed.
     async fn save(
         &self,
         publishers: &Publishers,
@@ -181,8 +181,8 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
     }
 }
 
-/// Returns true if a replica must also acknowledge the edits. Failed replicas are not in the slot map, in
-/// which case writing to the primary's disk is sufficient.
+/// Returns true if a replica must also acknowledge the edits. The slot map omits failed replicas, so if all
+/// replicas have failed, writing to the primary's disk is sufficient.
 async fn has_replica(core: &Core, primary: &Address) -> Result<bool, String> {
     if core.topology.map().is_patched() {
         topology::refresh(core).await.map_err(|error| error.to_string())?;

@@ -85,7 +85,7 @@ impl DocumentClient {
         self.publish_as(update.into(), Bytes::new()).await
     }
 
-    /// Publishes an edit with its author, a JSON object.
+    /// Publishes an edit along with its author, given as a JSON object.
     ///
     /// # Errors
     ///
@@ -138,7 +138,7 @@ impl DocumentClient {
     /// # Errors
     ///
     /// [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster is
-    /// unreachable, rejects a command, or holds an undecodable state or log.
+    /// unreachable or rejects a command, or if the stored state or log cannot be decoded.
     pub async fn load(&self) -> Result<CatchUp, ClientError> {
         self.read(LogId::START, true).await
     }
@@ -155,12 +155,13 @@ impl DocumentClient {
         }
     }
 
-    /// Reads the edits after this position, plus the state if the log was trimmed past it.
+    /// Reads the edits after the given position. Also reads the state if the log has been trimmed past that
+    /// position.
     ///
     /// # Errors
     ///
     /// [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster is
-    /// unreachable, rejects a command, or holds an undecodable state or log.
+    /// unreachable or rejects a command, or if the stored state or log cannot be decoded.
     pub async fn read_log_since(&self, position: LogId) -> Result<CatchUp, ClientError> {
         self.read(position, false).await
     }

@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_entries_are_skipped_but_counted() {
+    fn unrecognized_log_entries_are_skipped_but_counted() {
         let page =
             LogPage::from_reply(Value::Array(vec![entry("1-0", &["u", "x"]), entry("2-0", &["other", "y"])]))
                 .unwrap();
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_page_is_an_error() {
+    fn malformed_log_page_returns_an_error() {
         for answer in [Value::Null, Value::Array(vec![text("1-0")]), Value::Array(vec![entry("x", &[])])] {
             assert!(LogPage::from_reply(answer).is_err());
         }

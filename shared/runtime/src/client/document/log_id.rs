@@ -30,7 +30,8 @@ impl LogId {
         LogId { ms: (both >> 64) as u64, sequence: both as u64 }
     }
 
-    /// The next possible id. To remove all entries up to `self`, trim the log to it (`XTRIM MINID`).
+    /// Returns the next possible id. Pass it to `XTRIM MINID` to remove all entries up to and including
+    /// `self`.
     pub fn next(self) -> LogId {
         match self.sequence.checked_add(1) {
             Some(sequence) => LogId { sequence, ..self },

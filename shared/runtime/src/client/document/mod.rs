@@ -21,10 +21,10 @@
 //! # Layout
 //!
 //! - [`DocumentClient`]: opens a document, publishes edits and waits until they are saved.
-//! - [`log_id`], [`log`]: the log, and positions in it.
+//! - [`log_id`], [`log`]: log positions and log entries.
 //! - [`state`]: the binary form of `doc:{ID}:state`.
 //! - `publisher`, `barrier`, `segment`: publish edits and determine when they are *saved*.
-//! - `write_probe`: a test write that checks edits can currently be saved.
+//! - `write_probe`: a test write that checks whether edits can currently be saved.
 //! - `unsaved`: counts unsaved edits.
 
 mod barrier;

@@ -21,7 +21,8 @@ pub(super) struct UnsavedEdit {
     pub(super) update: Bytes,
     /// The edit's author as JSON, or empty if unknown.
     pub(super) author: Bytes,
-    /// The tracker to notify when the edit is saved. It is dropped once no caller can wait for the edit.
+    /// The tracker to notify when the edit is saved. The tracker is dropped when there are no callers left
+    /// that could wait for the edit.
     pub(super) unsaved: Weak<UnsavedTracker>,
     pub(super) number: u64,
     /// The permit that counts this edit against the limit on unsaved bytes.
@@ -44,7 +45,7 @@ pub(super) struct Segments {
     closed: Option<Segment>,
 }
 
-/// Edits between two barriers.
+/// The batch of edits published between two barriers.
 #[derive(Debug, Default)]
 pub(super) struct Segment {
     number: u64,
@@ -92,7 +93,7 @@ impl Segments {
         self.closed.take_if(|segment| segment.in_flight == 0).map(|segment| segment.edits)
     }
 
-    /// The connection a segment uses: 0 or 1.
+    /// Returns the index (0 or 1) of the connection that a segment uses.
     pub(super) fn lane(number: u64) -> u8 {
         (number % 2) as u8
     }
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn barrier_covers_earlier_edits_and_waits_for_those_in_flight() {
+    fn barrier_includes_earlier_edits_and_waits_for_in_flight_edits() {
         let unsaved = Arc::new(UnsavedTracker::default());
         let mut segments = Segments::default();
         let (a, b) = (segments.enter(), segments.enter());

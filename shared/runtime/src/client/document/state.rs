@@ -1,5 +1,5 @@
-//! The binary format of `doc:{ID}:state`: the last log position it covers, and the document as one Yjs v1
-//! update.
+//! The binary format of `doc:{ID}:state`, which stores the last log position covered by the state and the
+//! document content as a single Yjs v1 update.
 //!
 //! | bytes | |
 //! |---|---|
@@ -21,9 +21,9 @@ use super::log_id::LogId;
 const PLAIN: u8 = 1;
 const COMPRESSED: u8 = 2;
 
-/// Size range, in bytes, of updates that are compressed. Compression saves node memory, which is the only
-/// cost of a closed document, and most documents are closed. Compressing smaller updates would gain little,
-/// and compressing larger ones would block other work.
+/// Updates whose size in bytes is within this range are compressed. Most documents are closed and consume
+/// only node memory, which compression reduces. Smaller updates would barely benefit, and compressing larger
+/// updates would block other work.
 const COMPRESSED_BYTES: RangeInclusive<usize> = 4 * 1024..=256 * 1024;
 
 /// Header size in bytes.

@@ -1,5 +1,5 @@
-//! Verifies that edits can currently be *saved*, by sending each primary an edit-like write followed by a
-//! barrier.
+//! Verifies that edits can currently be *saved* by sending each primary a test write that mimics an edit,
+//! followed by a barrier.
 //!
 //! The write deletes its own key in the same transaction, so it is never visible.
 
@@ -22,10 +22,10 @@ use shared::slot::Slot;
 const KEYS_MAX: usize = 8;
 
 impl Client {
-    /// Saves a small write on every primary, the same way as an edit.
+    /// Performs a small write on every primary and waits for it to be saved, just like an edit.
     ///
     /// # Errors
-    /// A primary rejects the write or does not confirm it in time.
+    /// Fails if a primary rejects the write or does not confirm it in time.
     pub async fn verify_saving(&self, within: Duration) -> Result<(), ClientError> {
         let (map, deadline) = (self.slot_map(), Instant::now() + within);
         let prove = async |primary| {
@@ -43,8 +43,8 @@ impl Client {
     }
 }
 
-/// Returns a few keys owned by this primary, if it has slots. They match the ACL patterns for document keys
-/// and channels.
+/// Returns a few keys owned by this primary, provided it owns any slots. The keys match the ACL patterns for
+/// document keys and channels.
 fn probe_keys(map: &SlotMap, primary: &Address) -> Vec<String> {
     let is_its = |slot| map.owner(slot) == Some(primary);
     let count = Slot::all().filter(|slot| is_its(*slot)).take(KEYS_MAX).count();

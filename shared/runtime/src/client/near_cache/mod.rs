@@ -1,4 +1,4 @@
-//! A near cache, which holds string values in this process until their node invalidates them.
+//! A near cache, which stores string values in this process until the server invalidates them.
 //!
 //! The cache has a dedicated connection to each node, with `CLIENT TRACKING ON`. One task reads replies and
 //! invalidations in order, so a value is never stored or served after its invalidation arrives. A lease
@@ -9,7 +9,7 @@
 //!
 //! # Layout
 //!
-//! - `store`: one node's values. `tracker`: the task that populates and invalidates them.
+//! - `store`: the cached values for one node. `tracker`: the task that populates and invalidates the store.
 //!
 //! [`NEAR_CACHE_LEASE_MS`]: shared::limits::NEAR_CACHE_LEASE_MS
 
@@ -81,8 +81,9 @@ impl NearCache {
         Ok(self.client.call(Command::new("GET").key(key)).await?.into_bytes())
     }
 
-    /// Waits for the invalidations from all writes acknowledged before this call. Use it to read your own
-    /// writes. Takes one round trip, and does not cover a slot that just changed owner.
+    /// Waits until invalidations have arrived for all writes acknowledged before this call. Use it for
+    /// read-your-writes consistency. Takes one round trip. The guarantee does not apply to a slot whose owner
+    /// has just changed.
     pub async fn sync(&self) {
         let trackers: Vec<_> = self.trackers.lock().values().cloned().collect();
         join_all(trackers.iter().map(|tracker| tracker.sync())).await;

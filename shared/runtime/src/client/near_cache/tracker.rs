@@ -69,8 +69,8 @@ impl Tracker {
         self.request(Some(key.into())).await
     }
 
-    /// Waits for the invalidations the node has queued so far. If the node does not reply, all its cached
-    /// values are invalidated.
+    /// Waits to receive all invalidations that the node has queued so far. If the node does not reply, all
+    /// values cached from it are invalidated.
     pub(super) async fn sync(&self) {
         if self.request(None).await.is_none() {
             let mut store = self.store.lock();

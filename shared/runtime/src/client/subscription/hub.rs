@@ -46,7 +46,7 @@ pub(super) struct Subscriber {
 }
 
 impl Subscriber {
-    /// Marks the subscription as confirmed by the server; messages arrive from now on.
+    /// Marks the subscription as confirmed by the server. Messages are delivered from this point on.
     pub(super) fn confirm(&mut self) {
         self.backoff.reset();
         if let Some(ready) = self.ready.take() {

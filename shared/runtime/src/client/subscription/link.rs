@@ -348,7 +348,7 @@ impl SubscriberConnection {
         Ok(())
     }
 
-    /// Unsubscribes, and returns the subscribers.
+    /// Unsubscribes from a topic and returns its subscribers.
     fn release_topic(&mut self, topic: SubscriptionTopic) -> Vec<Subscriber> {
         let subscribers = self.remove(&topic);
         topic.write_unsubscribe(&mut self.output);

@@ -12,7 +12,7 @@
 //! - `queue`: the bounded queue.
 //! - `hub`: assigns each subscription to a node, and reassigns it after a failure.
 //! - `link`: the connection to one node.
-//! - `notice`: server messages on that connection.
+//! - `notice`: server messages on a subscription connection.
 //! - `topic`: the three kinds of channels.
 
 mod hub;
@@ -37,8 +37,8 @@ pub struct Subscription {
 }
 
 impl Subscription {
-    /// Waits for the next event. Returns `None` if the runtime shuts down, or if the server permanently ended
-    /// the subscription because the user lost permission.
+    /// Waits for the next event. Returns `None` if the runtime shuts down, or if the server permanently
+    /// terminated the subscription because the user's permission was revoked.
     ///
     /// Cancel safe: dropping the future loses no events.
     pub async fn next(&mut self) -> Option<SubscriptionEvent> {
@@ -50,8 +50,8 @@ impl Subscription {
         self.queue.try_next()
     }
 
-    /// Waits for an event, then takes up to `max` without waiting further. Returns an empty list when
-    /// [`Subscription::next`] would return `None`.
+    /// Waits for at least one event, then returns up to `max` events without waiting further. Returns an
+    /// empty list when [`Subscription::next`] would return `None`.
     pub async fn batch(&mut self, max: usize) -> Vec<SubscriptionEvent> {
         let mut events: Vec<SubscriptionEvent> = self.next().await.into_iter().collect();
         while !events.is_empty() && events.len() < max {

@@ -18,7 +18,7 @@ pub enum SubscriptionEvent {
         /// The published bytes.
         payload: Bytes,
     },
-    /// Messages may be missed from here on: the connection was lost, the slot moved, or the reader fell
+    /// Subsequent messages may be missed because the connection was lost, the slot moved, or the reader fell
     /// behind.
     Lost,
     /// Delivery has resumed. Always follows a [`SubscriptionEvent::Lost`]. Messages sent between the two
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn consecutive_loss_notices_are_coalesced() {
+    fn consecutive_message_loss_notices_are_coalesced() {
         let queue = SubscriptionQueue::default();
         for _ in 0..100 {
             queue.push_lost();
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn loss_after_overflow_is_reported_once() {
+    fn message_loss_after_queue_overflow_is_reported_once() {
         let queue = SubscriptionQueue::default();
         for _ in 0..=SUBSCRIPTION_MESSAGES_MAX {
             send(&queue, "m");

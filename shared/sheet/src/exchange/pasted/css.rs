@@ -1,4 +1,4 @@
-//! Formatting of pasted cells, from tags, attributes and stylesheets.
+//! Extracts the formatting of pasted cells from HTML tags, attributes and stylesheets.
 
 use std::collections::HashMap;
 

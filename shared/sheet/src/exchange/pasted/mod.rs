@@ -1,4 +1,4 @@
-//! Clipboard tables from other apps, as HTML or tab-separated text.
+//! Parses tables copied from other apps as HTML or tab-separated text.
 //!
 //! Spreadsheet apps attach a cell's exact value to its display text: LibreOffice as `sdval` and `sdnum`,
 //! Google as `data-sheets-value`, and Excel as `x:num`. In all other tables, the display text is parsed as
@@ -218,7 +218,7 @@ fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
     Ok(cells)
 }
 
-/// A cell has a single style, taken from its first character.
+/// Applies a tag's style. A cell has only one style, which is taken from its first character.
 fn apply_tag_style(cells: &mut [HtmlCell], classes: &css::CssClasses, tag: &StartTag<()>) {
     if let Some(cell) = cells.last_mut().filter(|cell| cell.text.is_empty()) {
         classes.apply(tag, &mut cell.style);
@@ -274,8 +274,8 @@ fn exact_value(tag: &StartTag<()>) -> Option<ExactValue> {
     }
 }
 
-/// Parses `1033;0;#,##0.00`: the document language, the format language or 0, and the format in that
-/// language.
+/// Parses a LibreOffice format such as `1033;0;#,##0.00`. The fields are the document language, the format
+/// language (or 0), and the format code in that language.
 fn libreoffice_format(text: &str) -> (u32, Option<&str>) {
     let mut parts = text.splitn(3, ';');
     let mut language =
@@ -289,8 +289,8 @@ fn is_english(language: u32) -> bool {
     language & 0x3ff == 9
 }
 
-/// Parses `{"1":3,"3":1234.5}`. Key 1 holds the kind, which is also the value's key. A format is
-/// `{"1":2,"2":"#,##0.00"}`.
+/// Parses a Google Sheets value such as `{"1":3,"3":1234.5}`. Key 1 gives the value type, which is also the
+/// key under which the value is stored. A format looks like `{"1":2,"2":"#,##0.00"}`.
 fn google_value(value: &str, format: Option<&str>) -> Option<ExactValue> {
     let value: serde_json::Value = serde_json::from_str(value).ok()?;
     match value.get("1")?.as_u64()? {

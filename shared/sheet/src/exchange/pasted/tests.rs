@@ -60,7 +60,7 @@ fn google_sheets_and_excel_cells_keep_exact_values() {
 }
 
 #[test]
-fn bank_statement_table_is_parsed_as_user_input() {
+fn pasted_bank_statement_is_parsed_like_typed_input() {
     let bank = "<html><head><style>td { color: red }</style></head><body><p>Umsätze</p><table>
         <thead><tr><th>Datum</th><th colspan=2>Betrag</th></tr></thead>
         <tr><td rowspan=\"2\">14.05.2026<td>&minus;1.234,50&nbsp;€<td>=1+1
