@@ -8,7 +8,7 @@
 //! Times are wall-clock nanoseconds on the appending thread. If there are fewer CPUs than threads, the mean
 //! includes time used by the writer thread. The "encode alone" line is the same loop without a store.
 
-#![allow(clippy::unwrap_used, reason = "a measurement fails by panicking")]
+#![allow(clippy::unwrap_used, reason = "benchmarks may panic on failure")]
 
 use std::hint::black_box;
 
@@ -37,7 +37,7 @@ fn main() {
         let began = Instant::now();
         store.wait_durable_blocking(store.generation()).unwrap();
         println!(
-            "    the rest durable after {:.1} ms, {:.0} MB in the logs",
+            "    remaining writes were durable after {:.1} ms; the logs total {:.0} MB",
             began.elapsed().as_secs_f64() * 1e3,
             log_bytes(&store) as f64 / 1e6
         );

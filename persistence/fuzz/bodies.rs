@@ -48,7 +48,7 @@ pub fn log(bytes: &[u8]) {
     let Ok((state, torn)) = recover(&folder.path) else { return };
     assert_eq!(torn, fs::metadata(folder.log()).unwrap().len() < file.len() as u64);
     let again = recover(&folder.path).unwrap();
-    assert_eq!(again, (state, false), "what is recovered once is recovered twice");
+    assert_eq!(again, (state, false), "a second recovery should produce the same state");
 }
 
 fn header() -> Vec<u8> {
@@ -82,7 +82,7 @@ struct Recorder(Mutex<State>);
 
 impl Replay for Recorder {
     fn base_entry(&self, _: Slot, _: &[u8]) -> Result<(), String> {
-        Err("there is no base".into())
+        Err("unexpected base entry".into())
     }
 
     fn effect(&self, slot: Slot, effect: &[u8]) -> Result<(), String> {

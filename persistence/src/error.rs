@@ -76,7 +76,7 @@ pub enum Error {
         slot: u16,
     },
     /// The follower was dropped because it fell too far behind or its log restarted.
-    #[error("fell too far behind the log")]
+    #[error("the follower fell too far behind the log")]
     Behind,
     /// The records are incomplete or do not continue the range's log stream.
     #[error("range {range}: {what}")]

@@ -105,7 +105,7 @@ impl LogHistory {
         }
         let history = LogHistory { stretches };
         if history.encode().as_bytes() != bytes {
-            return Err("not in canonical form, or CRC mismatch");
+            return Err("the file is not in canonical form, or has a CRC mismatch");
         }
         Ok(history)
     }

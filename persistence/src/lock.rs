@@ -23,7 +23,7 @@ impl DirectoryLock {
             .create(true)
             .truncate(false)
             .open(&path)
-            .io_context("cannot open the lock", &path)?;
+            .io_context("cannot open the lock file", &path)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {

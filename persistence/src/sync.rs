@@ -174,8 +174,9 @@ impl Syncer {
         if self.journal.is_none() && !self.without_journal {
             let created = Journal::create(&self.core.layout);
             // This can happen if the disk is full. The store still works without a journal.
-            let told =
-                created.inspect_err(|error| tracing::warn!(%error, "no journal; syncing logs directly"));
+            let told = created.inspect_err(
+                |error| tracing::warn!(%error, "no journal is available; syncing logs directly"),
+            );
             self.journal = told.ok();
             self.without_journal = self.journal.is_none();
         }
@@ -201,7 +202,9 @@ impl Syncer {
             self.without_journal = true;
             // If the journal remains, replaying it is a no-op.
             let removed = self.journal.take().map_or(Ok(()), Journal::remove);
-            removed.unwrap_or_else(|error| tracing::warn!(%error, "the next start will remove the journal"));
+            removed.unwrap_or_else(
+                |error| tracing::warn!(%error, "the journal will be removed at the next startup"),
+            );
         }
         Ok(())
     }

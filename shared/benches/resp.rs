@@ -21,7 +21,7 @@ fn main() {
     for (name, bytes) in [("GET", get), ("SET of 100 bytes", set), ("XADD of 20 bytes", update)] {
         let direct = best_time_ns(|| decode_requests(&bytes));
         let range = best_time_ns(|| decode_ranges(&bytes));
-        println!("request {name}: {direct:.0} ns, decode_range {range:.0} ns, {:.1} times", range / direct);
+        println!("request {name}: {direct:.0} ns, decode_range {range:.0} ns ({:.1}x)", range / direct);
     }
     let mut transaction = Vec::new();
     for _ in 0..PIPELINE / 4 {
@@ -33,7 +33,7 @@ fn main() {
     );
     let bulk =
         b"$100\r\n".iter().chain(&[b'x'; 100]).chain(b"\r\n").copied().collect::<Vec<u8>>().repeat(PIPELINE);
-    println!("reply of 100 bytes: {:.0} ns", best_time_ns(|| decode_replies(&bulk)));
+    println!("100-byte reply: {:.0} ns", best_time_ns(|| decode_replies(&bulk)));
 }
 
 fn pipeline(args: &[&[u8]]) -> Vec<u8> {

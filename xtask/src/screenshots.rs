@@ -33,6 +33,6 @@ pub(crate) fn take(names: &[String]) -> TaskResult {
     node.arg("pictures/take.mjs").args(names).current_dir(root().join(SCRIPTS));
     node.env("RUSTIDOCS_BINARIES", profile_dir("debug"));
     run_to_completion(node)?;
-    println!("xtask: saved the pictures to docs/pictures; review them before committing");
+    println!("xtask: saved the screenshots to docs/pictures; review them before committing");
     Ok(())
 }

@@ -70,7 +70,7 @@ pub(crate) fn sim(words: &[String]) -> TaskResult {
         println!("{command}: {seeds} seeds starting at {from} passed in {took:.0} s");
         return Ok(());
     }
-    Err(format!("{} of {seeds} seeds failed: {bad:?}, {took:.0} s", bad.len()))
+    Err(format!("{} of {seeds} seeds failed in {took:.0} s: {bad:?}", bad.len()))
 }
 
 /// Runs the real-process test for longer than `cargo xtask test` does. Accepts `[--minutes M | --seconds S]
@@ -117,7 +117,7 @@ fn run_injected_bugs(names: &[String]) -> TaskResult {
         match caught.transpose()? {
             Some(seed) => println!("{plant}: seed {seed}"),
             None => {
-                println!("{plant}: not found in {PLANT_SEEDS} seeds");
+                println!("{plant}: not detected by any of the {PLANT_SEEDS} seeds");
                 missed.push(plant);
             }
         }

@@ -69,8 +69,11 @@ impl LocalMachine {
         let known = LocalMachine::load(data)?;
         let name = match flags.name.clone().or(known.as_ref().map(|known| known.name.clone())) {
             Some(name) => name,
-            None => machine_name(&rustix::system::uname().nodename().to_string_lossy())
-                .map_err(|why| LocalNodeError::Machine(format!("add --machine NAME: {why}")))?,
+            None => machine_name(&rustix::system::uname().nodename().to_string_lossy()).map_err(|why| {
+                LocalNodeError::Machine(format!(
+                    "cannot use the host name as the machine name ({why}): specify --machine NAME"
+                ))
+            })?,
         };
         let secret = read(&data.join(SECRET_FILE))?;
         let invitation = match (&known, flags.invitation.clone()) {
@@ -102,7 +105,8 @@ impl LocalMachine {
                 key if is_key(&key) => Invitation { key, seeds: vec![Address::new(&name, port)] },
                 _ => {
                     return refuse(
-                        "has a secret that cannot be used in an invitation: move it to a --secret-file",
+                        "has a secret that cannot be used in an invitation: move the secret to a separate \
+                         file and pass it with --secret-file",
                     );
                 }
             },
@@ -183,10 +187,9 @@ impl LocalMachine {
                      shared directory on every machine"
                         .to_owned()
                 }
-                Ok(_) => {
-                    "no cluster in the object store matches this invitation: make sure you copied all of it"
-                        .to_owned()
-                }
+                Ok(_) => "no cluster in the object store matches this invitation: make sure you copied the \
+                     entire invitation"
+                    .to_owned(),
                 Err(error) => format!("--objects: {error}"),
             };
             if !may_be_early {

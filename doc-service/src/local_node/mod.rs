@@ -43,7 +43,8 @@ pub enum LocalNodeError {
     File(String, io::Error),
     /// Another process is using the data directory's port.
     #[error(
-        "port {0}, required by the data in {1}, is in use: is another rustidocs-server using this directory?"
+        "the data directory {1} requires port {0}, which is in use: is another rustidocs-server using this \
+         directory?"
     )]
     PortInUse(u16, String),
     /// No port is free.

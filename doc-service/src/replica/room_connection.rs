@@ -193,7 +193,7 @@ impl RoomConnection {
         };
         let (message, author) = split_author(&payload);
         let message = Message::decode_long(message)
-            .inspect_err(|error| tracing::warn!(%error, "invalid message from a room"));
+            .inspect_err(|error| tracing::warn!(%error, "received an invalid message from the room"));
         Some(match message.ok()? {
             Message::Update(update) => {
                 RoomEvent::Edit { update: payload.slice_ref(update), author: payload.slice_ref(author) }

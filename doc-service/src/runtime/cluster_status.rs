@@ -77,7 +77,7 @@ pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
         })
     };
     if config.seeds.is_empty() {
-        return Err("no known nodes".into());
+        return Err("no cluster nodes are known".into());
     }
     let (mut nodes, _) = select_ok((0..).zip(&config.seeds).map(ask)).await?;
     let infos =

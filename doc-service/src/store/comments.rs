@@ -210,8 +210,10 @@ impl<'a> Comments<'a> {
         if size(new) > size(old)
             && serde_json::to_vec(new).map_err(corruption_error)?.len() > THREADS_BYTES_MAX
         {
-            let words =
-                format!("comments are limited to {THREADS_BYTES_MAX} bytes per document: delete some first");
+            let words = format!(
+                "comments are limited to {THREADS_BYTES_MAX} bytes per document: delete some \
+                    comments first"
+            );
             return Err(CatalogError::Refused(words));
         }
         let waiting = json!(awaited_users(new, owner)).to_string();

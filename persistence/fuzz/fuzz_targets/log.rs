@@ -4,7 +4,7 @@
 #![no_main]
 
 #[path = "../bodies.rs"]
-#[allow(dead_code, reason = "each target uses one body")]
+#[allow(dead_code, reason = "each fuzz target uses only part of this module")]
 mod bodies;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| bodies::log(bytes));

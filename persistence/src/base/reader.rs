@@ -71,7 +71,7 @@ pub(crate) fn restore(
                 continue;
             }
             let slot = Slot::new(item.slot).filter(|slot| slot.range() == folder.range).ok_or_else(|| {
-                Error::damaged(&path, at, format!("slot {} does not belong to the range", item.slot))
+                Error::damaged(&path, at, format!("slot {} is outside this file's slot range", item.slot))
             })?;
             each(slot, item.bytes).map_err(|reason| Error::Replay {
                 file: path.clone(),

@@ -117,7 +117,7 @@ impl Drop for BaseWriter {
         if !self.finished
             && let Err(error) = disk::remove(&self.path)
         {
-            tracing::warn!(%error, "recovery will remove an unfinished base");
+            tracing::warn!(%error, "recovery will remove the unfinished base file");
         }
     }
 }

@@ -222,7 +222,11 @@ fn walk_items(
             LogItem::Dependency { record: offset - RECORD_HEADER_BYTES as u64, dependency }
         } else {
             let Some(slot) = Slot::new(slot).filter(|slot| slot.range() == folder.range) else {
-                return Err(Error::damaged(path, at, format!("slot {slot} does not belong to the range")));
+                return Err(Error::damaged(
+                    path,
+                    at,
+                    format!("slot {slot} is outside this file's slot range"),
+                ));
             };
             let position = offset + item_at as u64;
             LogItem::Effect { slot, position, bytes }

@@ -61,7 +61,7 @@ impl Tail<'_> {
     /// data was written, so they cannot be the result of an interrupted write.
     fn reject_if_valid_data_follows(&self, at: u64, after: u64, what: &str) -> Result<(), Error> {
         if self.followed {
-            return Err(self.damaged(at, format!("{what}, and a later increment contains data")));
+            return Err(self.damaged(at, format!("{what}, but a later log file contains data")));
         }
         match self.find_valid_record(after)? {
             Some(later) => {

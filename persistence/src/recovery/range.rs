@@ -79,7 +79,7 @@ pub(super) fn replay(range: &mut RecoveringRange, replay: &impl Replay) -> Resul
         }
     };
     if cuts.highest() > manifest.reaches {
-        let what = format!("the base was dumped at offset {}, beyond its end", cuts.highest());
+        let what = format!("the base file was written at offset {}, past the end of the log", cuts.highest());
         return Err(Error::damaged(&folder.manifest(), 0, what));
     }
     walk(folder, manifest, |logged| {
@@ -123,7 +123,8 @@ pub(super) fn finalize(range: RecoveringRange) -> Result<RecoveredRange, Error> 
     let last = walked.increments.last();
     report.removed = remove_unlisted_files(&folder, &manifest)?;
     record_end(&folder, &mut manifest, walked.end)?;
-    let last = last.ok_or_else(|| Error::damaged(&folder.manifest(), 0, "no increment is listed"))?;
+    let last =
+        last.ok_or_else(|| Error::damaged(&folder.manifest(), 0, "the manifest lists no log files"))?;
     Ok(RecoveredRange {
         log: LogFile::open(&last.path, last.number, last.valid)?,
         has_header: last.valid > 0,
@@ -170,7 +171,7 @@ fn truncate_and_sync_log(found: &IncrementInfo, cut_torn: bool) -> Result<Option
         return Err(Error::damaged(
             &found.path,
             found.valid,
-            "a crash left an incomplete write at the end, and truncation is disabled",
+            "a crash left an incomplete write at the end of the log, and truncation is disabled",
         ));
     }
     log.truncate(found.valid)?;

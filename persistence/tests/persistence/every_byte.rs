@@ -137,7 +137,7 @@ fn invalid_tail_is_treated_as_corruption_if_a_later_log_file_has_data() {
     let Err(Error::Damaged { file, offset, what }) = open(&on_demand_config(&folder)).map(drop) else {
         panic!("taken")
     };
-    assert_eq!((file, what.ends_with("a later increment contains data")), (before, true));
+    assert_eq!((file, what.ends_with("a later log file contains data")), (before, true));
     assert!(offset > 32 && offset < whole.len() as u64);
 }
 

@@ -284,11 +284,14 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
     let mut beside: Vec<_> = beside.collect();
     beside.sort();
     if is_conflict_free {
-        assert_eq!(beside, Vec::from_iter(labels), "labels beside the list");
+        assert_eq!(beside, Vec::from_iter(labels), "the labels next to the list should match");
         assert_eq!(conflicts, [], "conflicts");
     } else {
         beside.extend(conflicts.into_iter().map(|conflict| conflict.lost.value));
-        assert!(labels.iter().all(|label| beside.contains(label)), "{labels:?} are not all in {beside:?}");
+        assert!(
+            labels.iter().all(|label| beside.contains(label)),
+            "some of the labels {labels:?} are missing from {beside:?}"
+        );
     }
 
     let covers = |range: CellRange, what: &str| {

@@ -27,7 +27,7 @@ fn main() -> Result<(), Box<dyn Error>> {
                 Some(computed) => computed,
                 None => computed.insert(values(workbook)?),
             };
-            let key = sheet.key_at(at.row, at.col).ok_or("a note without a cell")?;
+            let key = sheet.key_at(at.row, at.col).ok_or("a note refers to a missing cell")?;
             let (cell, typed) = (cell_name(at.row, at.col), workbook.input_text(sheet, key));
             println!(
                 "{}!{cell}\t{typed:?}\t{:?}\t{:?}",

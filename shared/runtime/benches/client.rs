@@ -36,7 +36,7 @@ async fn calls(client: &Client) {
         .buffer_unordered(AT_ONCE)
         .for_each(|answer| async { assert!(answer.unwrap().is_ok()) })
         .await;
-    report("SET of 100 bytes, one connection", CALLS, started, cpu);
+    report("100-byte SETs on one connection", CALLS, started, cpu);
 }
 
 async fn edits(client: &Client) {
@@ -51,7 +51,7 @@ async fn edits(client: &Client) {
         .for_each(|id| async move { assert!(id.is_ok()) })
         .await;
     document_client.wait_until_saved().await;
-    report("edits of 20 bytes, published and saved", EDITS, started, cpu);
+    report("20-byte edits published and saved", EDITS, started, cpu);
 
     let started = Instant::now();
     const SINGLE: usize = 2_000;

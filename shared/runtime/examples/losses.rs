@@ -126,7 +126,7 @@ fn measure(case: Scenario, (name, program, consistency): (&str, ServerBinary, Op
     });
     let lost: i64 = answered.iter().zip(there).map(|(answered, there)| (answered - there).max(0)).sum();
     let of: i64 = answered.iter().sum();
-    eprintln!("{case:?} {name}: lost {lost} of {of} acknowledged, replica elected: {elected}");
+    eprintln!("{case:?} {name}: lost {lost} of {of} acknowledged writes; replica elected: {elected}");
     lost
 }
 

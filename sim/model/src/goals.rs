@@ -8,23 +8,23 @@ use crate::lease;
 use crate::state::{ModelState, epochs};
 
 /// A saved write survives a failover.
-pub const FAILOVER: &str = "a failover keeps a saved write";
+pub const FAILOVER: &str = "a saved write survives a failover";
 /// After a failover, the new primary also confirms a write as *saved*.
 pub const SAVED_AFTER_FAILOVER: &str = "the new primary acknowledges a write as saved";
 /// The in-sync set shrank, and a write was saved without waiting for the removed node.
-pub const SHRINK: &str = "a write is saved after a copy leaves the in-sync set";
+pub const SHRINK: &str = "a write is saved after a node leaves the in-sync set";
 /// A node left the in-sync set and rejoined with all saved writes.
-pub const REENTRY: &str = "a copy rejoins the in-sync set";
+pub const REENTRY: &str = "a node rejoins the in-sync set";
 /// The old primary follows the new one as a replica.
 pub const REJOIN: &str = "the old primary rejoins as a replica";
 /// A restarted primary is elected again.
 pub const REELECTION: &str = "a restarted primary is elected again";
 /// The primary restarted empty, its replica was elected, and the empty node recovered all data.
-pub const EMPTY_PRIMARY: &str = "the empty primary's replica is elected";
+pub const EMPTY_PRIMARY: &str = "a replica is elected after its primary restarts empty";
 /// The second primary served a QUORUM read.
-pub const READ_AFTER_FAILOVER: &str = "a QUORUM read after a failover";
+pub const READ_AFTER_FAILOVER: &str = "a QUORUM read succeeds after a failover";
 /// A primary that was paused can serve requests under a lease again.
-pub const LEASE_AFTER_WAKING: &str = "a lease after waking";
+pub const LEASE_AFTER_WAKING: &str = "a paused primary regains its lease after resuming";
 
 /// All goals, by name.
 pub fn all() -> Vec<Property<Config>> {

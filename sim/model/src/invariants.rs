@@ -19,8 +19,11 @@ pub fn all() -> Vec<Property<Config>> {
         Property::always("in-sync logs agree", in_sync_logs_agree),
         Property::always("saved writes are never truncated", saved_writes_are_never_truncated),
         Property::always("one write per epoch and position", one_write_per_epoch_and_position),
-        Property::always("a QUORUM read misses nothing", quorum_read_is_never_stale),
-        Property::always("only the newest primary serves alone", only_newest_primary_serves_alone),
+        Property::always("a QUORUM read is never stale", quorum_read_is_never_stale),
+        Property::always(
+            "only the newest primary serves requests without a quorum",
+            only_newest_primary_serves_alone,
+        ),
     ]
 }
 

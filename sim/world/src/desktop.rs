@@ -60,7 +60,7 @@ async fn edit_document(world: &World, desk: &Desktop, number: usize) -> Result<(
             page.replica.apply(&news.updates).map_err(|error| error.to_string())?;
             ready |= news.ready;
             if let Some(closed) = news.closed {
-                return Err(format!("the page was closed: {closed:?}"));
+                return Err(format!("the document was closed: {closed:?}"));
             }
             if let Some(status) = news.status {
                 let mut authors = world.authors.borrow_mut();

@@ -7,7 +7,7 @@ use std::process::{Command, ExitCode};
 pub(crate) fn compare(seed: u64) -> ExitCode {
     match first_difference(seed) {
         Ok(None) => {
-            println!("seed {seed}: both runs are the same");
+            println!("seed {seed}: the two runs are identical");
             ExitCode::SUCCESS
         }
         Ok(Some(where_)) => {

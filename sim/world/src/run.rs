@@ -33,7 +33,7 @@ pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     trace::start();
     rustidocs_runtime::sim::seed(seed);
     let plan = Plan::from_seed(seed);
-    trace::line("plan", format_args!("{} of 100 writes are written back", plan.written_back));
+    trace::line("plan", format_args!("write-back probability: {}%", plan.written_back));
     for planned in &plan.faults {
         trace::line("plan", format_args!("{planned}"));
     }

@@ -58,7 +58,10 @@ impl Script {
         };
         sleep(Duration::from_millis(self.rng.below(PAUSE_MS_MAX))).await;
         let written = self.router.request(slot, &["SET", &key, &text]).await;
-        trace::line("script", format_args!("sets {mark}in {} bytes: {written:?}", text.len()));
+        trace::line(
+            "script",
+            format_args!("writes marker {mark}in a {}-byte value: {written:?}", text.len()),
+        );
         matches!(written, RequestOutcome::Answered(..)).then(|| {
             self.world.count("set");
             text

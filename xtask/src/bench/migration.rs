@@ -43,7 +43,7 @@ pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
             goal: Goal::AtMost(0.3),
         },
         ReportRow {
-            what: "redis-cli reshard, on both".into(),
+            what: "redis-cli reshard on both servers".into(),
             ours: format!("{cli:.2} s"),
             peer: format!("{redis:.2} s"),
             figure: cli / redis,

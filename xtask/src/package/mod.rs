@@ -60,7 +60,7 @@ pub(crate) fn package(arguments: &[String]) -> TaskResult {
     let programs = match arguments {
         [] => build()?,
         [flag, folder] if flag == "--programs" => PathBuf::from(folder),
-        _ => return Err("the only option is --programs DIR".to_owned()),
+        _ => return Err("unexpected arguments: only --programs DIR is supported".to_owned()),
     };
     if !programs.join(MANUALS).exists() {
         return Err(format!(
@@ -72,7 +72,7 @@ pub(crate) fn package(arguments: &[String]) -> TaskResult {
     let cargo_deb = setup::cargo_tool("cargo-deb", CARGO_DEB)?;
     if programs.canonicalize().is_ok_and(|programs| programs.starts_with(output_dir())) {
         return Err(format!(
-            "{} is cleared before packaging, so the binaries must be elsewhere",
+            "{} is cleared before packaging: move the binaries to another directory",
             output_dir().display()
         ));
     }

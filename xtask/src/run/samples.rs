@@ -7,7 +7,7 @@ use super::{FIRST_DOCUMENT, SERVICE_PORT, START_DEADLINE, cluster, local};
 
 const AUTHOR: &str = "RustiDocs Team";
 const WELCOME: &str = include_str!("welcome.md");
-const COMMENT: &str = "Comments stay with their text as you edit. Try replying to this one.";
+const COMMENT: &str = "Comments stay attached to the text as you edit. Try replying to this one.";
 
 /// Commands that fill in the budget, and commands that lay out its chart.
 const BUDGET: &str = include_str!("budget.json");

@@ -67,7 +67,7 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
         }
         let gtk = ["gtk::", "relm4", "sourceview5", "adw::"].iter().any(|word| line.contains(word));
         if name.starts_with("desktop-client/src/session/") && gtk {
-            faults.push(format!("{place}: session must not depend on gtk"));
+            faults.push(format!("{place}: the session module must not depend on GTK"));
         }
     }
 }

@@ -16,7 +16,10 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
         let is_text = if markdown { !is_code && is_prose(line) } else { line.trim_start().starts_with("//") };
         let length = line.chars().count();
         if is_text && length > columns {
-            faults.push(format!("{name}:{}: {length} characters; the limit is {columns}", number + 1));
+            faults.push(format!(
+                "{name}:{}: the line is {length} characters long; the limit is {columns}",
+                number + 1
+            ));
         }
     }
 }

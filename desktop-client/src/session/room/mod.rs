@@ -246,7 +246,7 @@ impl Room {
         #[cfg(feature = "sim")]
         {
             rustidocs_runtime::sim::report_gauge("unsaved bytes", self.pending.bytes());
-            rustidocs_runtime::sim::report_gauge("edits for the page", self.foreign.len());
+            rustidocs_runtime::sim::report_gauge("remote edits queued for the UI", self.foreign.len());
         }
         self.presence.tick(now_ms);
     }

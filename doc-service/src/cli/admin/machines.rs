@@ -76,8 +76,8 @@ pub(super) async fn leave(data: &Path) -> Result<(), Failure> {
         }
     };
     println!(
-        "{name} is leaving, and will continue even if you interrupt this command. To cancel, restart its \
-         service."
+        "{name} is leaving the cluster. Interrupting this command will not stop the operation. To cancel \
+         it, restart the machine's service."
     );
     while !machine.has_left() {
         if are_all_leaving(&own, nodes.iter().filter(|node| node.machine != *name)).await {
@@ -138,7 +138,9 @@ pub(crate) async fn wait_until_left(machine: &LocalMachine, client: &Client) {
         sleep(2 * LOOK_EVERY).await;
     }
     if let Err(why) = forget(&client.config(), &machine.name).await {
-        tracing::error!("other machines still list this one; run `leave --dead` on one of them: {why}");
+        tracing::error!(
+            "other machines still list this machine as a member; run `leave --dead` on one of them: {why}"
+        );
     }
 }
 

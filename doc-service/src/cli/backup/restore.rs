@@ -148,7 +148,11 @@ impl Restorer {
         let mut is_same = true;
         if let MetaLookup::Document(now) = found {
             if now.kind != meta.kind {
-                return Err(format!("its id is now used by a {}", now.kind.as_str()).into());
+                return Err(format!(
+                    "its id is already used by another document of type {}",
+                    now.kind.as_str()
+                )
+                .into());
             }
             self.replicas
                 .call(id, ApiCall::new(&self.claims, None, ApiTask::Write(WriteOp::Restore(update)))?)

@@ -49,7 +49,7 @@ impl ReadMarks {
         if let Some(mark) = mark
             && let Err(problem) = ReadMarks::store(client, id, mark).await
         {
-            tracing::warn!(document = %id, %problem, "failed to record the version read by an API client");
+            tracing::warn!(document = %id, %problem, "failed to record which version an API client has read");
         }
     }
 

@@ -141,8 +141,8 @@ impl Scratch {
                 Scratch::Workbook(workbook),
             ) => workbook.replace(user, format, &file, sheet.as_deref().unwrap_or_default(), &mut pending)?,
             (WriteOp::Content(..), _) => {
-                let message = "use text/plain or text/markdown to replace a text document, and CSV, TSV \
-                               or xlsx for a spreadsheet";
+                let message = "a text document can only be replaced with text/plain or text/markdown, and a \
+                    spreadsheet with CSV, TSV or xlsx";
                 return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "format", message));
             }
             (WriteOp::Restore(state), _) => self.restore(&state, &mut pending).map(|()| json!({}))?,

@@ -111,7 +111,7 @@ pub async fn undelete(
     drop(turn);
     match create(service, &meta, document, position).await {
         Err(CatalogError::Exists(id)) => {
-            let message = format!("another document now uses the id {id}: delete it first");
+            let message = format!("another document now uses the id {id}: delete that document first");
             return Err(Problem::new(StatusCode::CONFLICT, "exists", message));
         }
         created => created?,

@@ -157,7 +157,7 @@ impl RoomRegistry {
             }
         });
         if timeout(STOP_DEADLINE, futures_util::future::join_all(stops)).await.is_err() {
-            tracing::warn!("timed out writing some snapshots");
+            tracing::warn!("timed out before all snapshots were written");
         }
     }
 

@@ -235,7 +235,7 @@ impl ForeignValue {
         }
         let known = document.state_vector().encode();
         if TextDocument::from_document(document).map_err(|_| DAMAGED)?.visible().to_string() != current {
-            return Err("the document has content that would be lost");
+            return Err("the write would discard some of the document's content");
         }
         let typed = SnapshotDiff::from_typing(overwritten, current, self.now_ms);
         let changes = [std::slice::from_ref(&typed), &self.changes].concat();

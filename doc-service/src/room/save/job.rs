@@ -417,9 +417,9 @@ impl SaveJob {
             let waiting: usize = waiting.iter().map(|update| Size::of_entry(update).weight).sum();
             Some((commands, Size { bytes: update.len(), weight: weight.own.max(least_weight) + waiting }))
         });
-        writing
-            .await?
-            .ok_or_else(|| SaveAbort::Saved(SaveOutcome::Damaged("failed to read back the state".into())))
+        writing.await?.ok_or_else(|| {
+            SaveAbort::Saved(SaveOutcome::Damaged("failed to read back the document state".into()))
+        })
     }
 
     /// Moves a modified document to the top of the document list. Returns the command that updates the

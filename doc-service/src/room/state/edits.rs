@@ -106,7 +106,7 @@ impl Room {
             gap.untaken.merge(untaken);
             // All missing edits must fit in one reply.
             if gap.untaken.iter().len() > UPDATE_CLIENTS_MAX {
-                let why = "edits with missing dependencies reference too many clients";
+                let why = "too many clients are referenced by edits with missing dependencies";
                 self.participants.close(from, CloseReason::Refused(why.into()));
             }
             return;

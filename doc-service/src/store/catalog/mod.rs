@@ -245,7 +245,7 @@ fn validate_title(title: String) -> Result<String, CatalogError> {
 fn normalize_folder(name: &str) -> Result<String, CatalogError> {
     if name.len() > FOLDER_BYTES_MAX || name.contains(char::is_control) {
         return Err(CatalogError::Refused(format!(
-            "the folder must be a single line of at most {FOLDER_BYTES_MAX} bytes"
+            "the folder name must be a single line of at most {FOLDER_BYTES_MAX} bytes"
         )));
     }
     Ok(name.split('/').map(str::trim).filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/"))

@@ -91,7 +91,7 @@ impl Store {
             StoreAddress::S3 { bucket, prefix } => super::s3::open(bucket, prefix)?,
             #[cfg(not(feature = "s3"))]
             StoreAddress::S3 { .. } => {
-                return Err("this build does not include S3: rebuild with the `s3` feature".into());
+                return Err("this build does not include S3 support: rebuild with the `s3` feature".into());
             }
         };
         Ok(Store { address: address.clone(), objects, is_away: AtomicBool::new(false) })

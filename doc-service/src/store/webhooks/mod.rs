@@ -98,7 +98,7 @@ pub enum WebhookError {
     #[error("{1}")]
     Invalid(&'static str, String),
     /// There are too many webhooks.
-    #[error("the limit of {WEBHOOKS_MAX} webhooks has been reached: remove one first")]
+    #[error("the limit of {WEBHOOKS_MAX} webhooks has been reached: remove a webhook first")]
     Full,
     /// The cluster is unavailable.
     #[error("cluster error: {0}")]
@@ -268,7 +268,10 @@ fn validate_url(address: &str) -> Result<Url, String> {
         return Err(format!("the URL must use http or https and be at most {WEBHOOK_URL_BYTES_MAX} bytes"));
     }
     if !url.username().is_empty() || url.password().is_some() {
-        return Err("the URL must not contain credentials: verify the signature instead".to_owned());
+        return Err(
+            "the URL must not contain credentials: use the webhook signature to authenticate requests"
+                .to_owned(),
+        );
     }
     Ok(url)
 }

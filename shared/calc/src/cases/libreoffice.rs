@@ -37,13 +37,17 @@ fn common_formulas_match_libreoffice() {
         Some(CalcValue::Text(ours)) if matches!(theirs, CalcValue::Text(theirs) if equal_except_last_digit(ours, theirs)) => {
             None
         }
-        Some(ours) => Some(format!("{formula}: {ours:?}, LibreOffice has {theirs:?}")),
+        Some(ours) => Some(format!("{formula}: got {ours:?}, but LibreOffice returns {theirs:?}")),
     };
     let pairs: Vec<(&String, CalcValue)> = formulas.iter().zip(theirs).collect();
     let different: Vec<String> = pairs.iter().filter_map(differs).collect();
     assert!(different.is_empty(), "seed {seed}: {} differ:\n{}", different.len(), different.join("\n"));
     let refused = ours.values().filter(|value| matches!(value, CalcValue::Error(_))).count();
-    assert!(refused * 3 < formulas.len(), "seed {seed}: {refused} of {} are errors", formulas.len());
+    assert!(
+        refused * 3 < formulas.len(),
+        "seed {seed}: {refused} of {} formulas returned errors",
+        formulas.len()
+    );
 }
 
 /// Returns true if two strings differ only in the 15th digit of a number. LibreOffice sometimes prints only
@@ -72,7 +76,7 @@ fn libreoffice_values(formulas: &[String]) -> Vec<CalcValue> {
         csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(&csv[..]).into_records();
     let values: Vec<CalcValue> =
         rows.skip(FIRST_ROW - 1).map(|row| read(row.unwrap().get(21).unwrap())).collect();
-    assert_eq!(values.len(), formulas.len(), "a value for each formula");
+    assert_eq!(values.len(), formulas.len(), "expected one value per formula");
     values
 }
 

@@ -107,8 +107,18 @@ fn check(table: &str, right_min: usize) {
             _ => wrong.push(format!("{formula}: {value:?}, expected {due:?}")),
         }
     }
-    assert!(wrong.is_empty(), "{} wrong without an error:\n{}", wrong.len(), wrong.join("\n"));
-    assert!(right >= right_min, "only {right} of {} correct; rejected:\n{}", rows.len(), refused.join("\n"));
+    assert!(
+        wrong.is_empty(),
+        "{} formulas silently returned wrong results:\n{}",
+        wrong.len(),
+        wrong.join("\n")
+    );
+    assert!(
+        right >= right_min,
+        "only {right} of {} results are correct; these formulas failed:\n{}",
+        rows.len(),
+        refused.join("\n")
+    );
 }
 
 #[test]

@@ -224,7 +224,7 @@ fn check_members(dialect: Dialect, node: &RichTextNode) -> Result<(), RichTextEr
         return invalid("/content", format!("A {} node cannot be empty.", quote_name(kind)));
     }
     if kind == "text" && node.text.as_ref().is_none_or(String::is_empty) {
-        return invalid("/text", "A text node needs at least one character.");
+        return invalid("/text", "A text node must contain at least one character.");
     }
     if kind != "text" && node.text.is_some() {
         return invalid(

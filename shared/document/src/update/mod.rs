@@ -137,7 +137,7 @@ pub enum UpdateValidationError {
     #[error("values are nested too deeply")]
     Nesting,
     /// A format or an embed is not JSON.
-    #[error("a format or embed is not valid JSON")]
+    #[error("a formatting attribute or embed is not valid JSON")]
     Json,
     /// A block references itself, or a later edit by the same client, as its neighbor.
     #[error("a block refers to itself or to a later block")]

@@ -96,7 +96,7 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet) -> Vec<String> {
 }
 
 fn style(name: &str) -> TableStyle {
-    #[allow(clippy::enum_glob_use, reason = "all of them are listed")]
+    #[allow(clippy::enum_glob_use, reason = "the function uses every variant")]
     use TableStyle::*;
     let all = [
         Light1, Light2, Light3, Light4, Light5, Light6, Light7, Light8, Light9, Light10, Light11, Light12,

@@ -53,7 +53,7 @@ impl ShardVotes {
 /// A node can be elected only if it has all saved writes. No write is saved in an old term.
 pub const KEPT: &str = "a primary has all saved writes";
 /// At most one node per shard can serve requests under a lease.
-pub const ALONE: &str = "only one copy replies without a quorum";
+pub const ALONE: &str = "at most one node replies without a quorum";
 /// At most one node in a shard is elected in an epoch.
 pub const ONE: &str = "one primary per epoch";
 /// Goal: a new primary inherited its shard's vote and used it to elect a candidate.

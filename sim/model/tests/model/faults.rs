@@ -9,8 +9,8 @@ const KEPT: &str = "a primary has all saved writes";
 const ONCE: &str = "one saved write per position";
 const CUT: &str = "saved writes are never truncated";
 const NAMES: &str = "one write per epoch and position";
-const READ: &str = "a QUORUM read misses nothing";
-const ALONE: &str = "only the newest primary serves alone";
+const READ: &str = "a QUORUM read is never stale";
+const ALONE: &str = "only the newest primary serves requests without a quorum";
 
 const TWO: Config = Config { writes: 2, isr_changes: 2, candidacies: 2, ..Config::QUIET };
 const THREE: Config = Config { copies: 3, ..TWO };

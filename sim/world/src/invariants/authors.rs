@@ -28,7 +28,7 @@ fn verify_words(authors: &Authors, text: &str) -> Result<usize, String> {
     for (author, known) in authors.authors.iter().enumerate() {
         let own: Vec<usize> = words.iter().filter(|word| word.0 == author).map(|word| word.1).collect();
         if !own.is_sorted() {
-            return Err(format!("words of author {author} are out of order: {own:?}"));
+            return Err(format!("the words typed by author {author} are out of order: {own:?}"));
         }
         if let Some(lost) = (1..=known.saved).find(|number| !held.contains(&(author, *number))) {
             return Err(format!("word {lost} by author {author} was lost ({} were saved)", known.saved));
@@ -39,7 +39,9 @@ fn verify_words(authors: &Authors, text: &str) -> Result<usize, String> {
     }
     let typed = |author: usize| authors.authors.get(author).map_or(0, |author| author.words());
     match words.iter().find(|(author, number)| *number == 0 || *number > typed(*author)) {
-        Some((author, number)) => Err(format!("word {number} of author {author} was never typed")),
+        Some((author, number)) => {
+            Err(format!("word {number} is attributed to author {author} but was never typed"))
+        }
         None => Ok(words.len()),
     }
 }

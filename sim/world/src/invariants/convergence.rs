@@ -31,7 +31,7 @@ pub(crate) async fn check(world: &Rc<World>) -> Option<String> {
     let client = match Client::connect(service::cluster(world)).await {
         Ok(client) => client,
         Err(error) => {
-            world.report_failure(format!("a late reader cannot connect: {error}"));
+            world.report_failure(format!("a late-joining reader failed to connect: {error}"));
             return None;
         }
     };

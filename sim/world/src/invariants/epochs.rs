@@ -35,7 +35,7 @@ impl Epochs {
         }
         for (id, shard) in topology.shards() {
             let set = shard.recorded.as_ref().map_or((0, 0), |set| (set.term.0, set.version));
-            self.check_monotonic(world, node, format!("in-sync set recorded about {id}"), set);
+            self.check_monotonic(world, node, format!("in-sync set recorded for shard {id}"), set);
         }
     }
 

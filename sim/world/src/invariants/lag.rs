@@ -34,7 +34,7 @@ pub(crate) async fn check(world: &Rc<World>) -> bool {
                     last_words(world).filter(|word| !text.contains(word.as_str())).collect();
                 if !lacks.is_empty() {
                     world.report_failure(format!(
-                        "{} is still missing {lacks:?} {LAG_MAX:?} after they were typed",
+                        "{} is still missing the words {lacks:?}, {LAG_MAX:?} after they were typed",
                         desk.computer.name
                     ));
                 }

@@ -42,7 +42,7 @@ const AT_REST: [(&str, usize); 20] = [
     ("edits with missing dependencies", 0),
     ("edits since the last save", 0),
     ("unsaved bytes", 0),
-    ("edits for the page", 0),
+    ("remote edits queued for the UI", 0),
 ];
 
 /// Waits until all processes are idle.
@@ -54,7 +54,7 @@ pub(crate) async fn check(world: &Rc<World>) {
     };
     if timeout(TIMEOUT, at_rest).await.is_err() {
         for left in describe_leaks(world) {
-            world.report_failure(format!("{TIMEOUT:?} after the last edit {left}"));
+            world.report_failure(format!("{TIMEOUT:?} after the last edit, {left}"));
         }
     }
     world.count("at rest");

@@ -39,7 +39,8 @@ impl Writers {
             if key.1 < *highest {
                 let (shard, term) = &key;
                 world.report_failure(format!(
-                    "{node} serves shard {shard} in term {term}, after it was served in {highest}"
+                    "{node} is serving shard {shard} in term {term}, but the shard has already reached term \
+                     {highest}"
                 ));
             }
             *highest = key.1.max(*highest);
@@ -47,7 +48,7 @@ impl Writers {
         let seen = self.seen.entry(key.clone()).or_insert_with(|| node.to_owned());
         if seen != node {
             world.report_failure(format!(
-                "{seen} and {node} are both primary of shard {} in term {}",
+                "{seen} and {node} are both primaries for shard {} in term {}",
                 key.0, key.1
             ));
         }

@@ -34,13 +34,13 @@ fn compare(world: &World, a: usize, b: usize) {
         }
         if let Some(at) = (0..shorter).find(|&at| of_a[at] != of_b[at]) {
             world.report_failure(format!(
-                "range {range}: the logs of {} and {} differ at {at}",
+                "range {range}: the logs on {} and {} differ at offset {at}",
                 a.name, b.name
             ));
         } else if of_a.len() != of_b.len() {
             let (of_a, of_b) = (of_a.len(), of_b.len());
             world.report_failure(format!(
-                "range {range}: {} has {of_a} bytes of log, {} has {of_b}",
+                "range {range}: the log on {} is {of_a} bytes, but the log on {} is {of_b} bytes",
                 a.name, b.name
             ));
         }

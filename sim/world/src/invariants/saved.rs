@@ -47,7 +47,7 @@ pub(crate) async fn check(world: &Rc<World>) {
     }
     for (key, found) in keys.iter().zip(found) {
         if found.len() < 2 {
-            world.report_failure(format!("{} is on {} nodes", key.name, found.len()));
+            world.report_failure(format!("{} was found on only {} nodes", key.name, found.len()));
         }
         for (node, value) in found {
             world.count("keys checked");
@@ -106,7 +106,7 @@ fn check_stream(key: &Key, value: &Value) -> Result<(), String> {
         return Err(format!("{} has a duplicate entry: {numbers:?}", key.name));
     }
     if let Some(lost) = key.saved.iter().find(|saved| !held.contains(saved)) {
-        return Err(format!("{} has lost entry {lost}, which was saved: {numbers:?}", key.name));
+        return Err(format!("{} is missing saved entry {lost}: {numbers:?}", key.name));
     }
     let known = |number: &u64| {
         key.saved.contains(number) || key.answered.contains(number) || key.unknown.contains(number)

@@ -90,7 +90,8 @@ impl<R: Replies> NodeLink<R> {
         let queued = timeout_at(deadline, self.requests.send(QueuedRequest { request, answer, room })).await;
         queued.ok().and_then(Result::ok).ok_or_else(full)?;
         Ok(async {
-            let given_up = |_| Err(Failure::Unknown("the connection was abandoned".to_owned()));
+            let given_up =
+                |_| Err(Failure::Unknown("the connection was dropped before a reply arrived".to_owned()));
             answered.await.unwrap_or_else(given_up)
         })
     }
